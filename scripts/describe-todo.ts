@@ -36,8 +36,8 @@ const rows: Readonly<Record<WorkKind, readonly Row[]>> = {
   ],
   'key-missing': [
     [
-      'A running workload or a CronJob needs a key that its Secret lacks, so it can’t start another pod.',
-      'The Secret gets the key, or the workload stops naming it.',
+      'A workload needs a key that its Secret lacks, or a pod is waiting for a Secret.',
+      'The workload gets it, or stops naming it.',
     ],
   ],
   placeholder: [

@@ -25,7 +25,7 @@ import { workLines } from '../../src/workflows/todo/cards.ts';
 import type { WorkItem } from '../../src/workflows/todo/items.ts';
 import { workKinds } from '../../src/workflows/todo/kinds.ts';
 import { readWorkOn, workSourceOf } from '../../src/workflows/todo/open-work.ts';
-import { readWork } from '../../src/workflows/todo/read.ts';
+import { readItems } from '../../src/workflows/todo/read.ts';
 import { workFacts } from '../../src/workflows/todo/wording.ts';
 
 const args = z
@@ -141,7 +141,11 @@ async function saveDismissals(
       'Remove its cause instead.',
     );
   // Only the dismissals whose items still exist are kept, including those of the path's other ExternalSecrets.
-  const { dismissed, catalog } = await readWork(workSourceOf(context), secretSync.readersOf(path), call);
+  const { dismissed, catalog } = await readItems(
+    workSourceOf(context),
+    { secrets: secretSync.readersOf(path), includes: () => false },
+    call,
+  );
   const metadata = catalog.paths.find((each) => each.path === path)?.facts.metadata;
   if (metadata === undefined)
     throw dismissError(secret, `its metadata couldn’t be read (${catalog.why})`, 'Try again.');

@@ -1,10 +1,13 @@
 /** `secret todo`: lists the open work on the secrets that the user can see. */
 
 import { z } from 'zod';
+import { surveyApps } from '../../src/changes/apps/survey.ts';
+import { formatWorkload } from '../../src/changes/delivery/state.ts';
+import { botCommand } from '../../src/core/cards/bot-command.ts';
 import type { Card, Text } from '../../src/core/cards/card.ts';
 import { closeSurvey, type WorkSurvey } from '../../src/core/evidence.ts';
 import { staleCacheLines } from '../../src/core/ports/cluster.ts';
-import { count } from '../../src/core/text.ts';
+import { count, nameOrCount, plural } from '../../src/core/text.ts';
 import { unsupportedPathLines, unsupportedPathsOf } from '../../src/engine/permissions/unsupported-paths.ts';
 import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 import { uncheckedSources } from '../../src/interfaces/dispatcher/facts/queries.ts';
@@ -12,12 +15,13 @@ import { freshnessLines, gapLines } from '../../src/keys/catalog/catalog.ts';
 import { joinCoverage } from '../../src/keys/catalog/read-cache.ts';
 import { freezeLines } from '../../src/workflows/freeze/status-lines.ts';
 import { mayWorkOn, nextActions } from '../../src/workflows/todo/actions.ts';
+import { appNotes, outdatedFacts, unexplainedFailures } from '../../src/workflows/todo/app-notes.ts';
 import { nothingChecked, noWorkCard, workCard, workLines } from '../../src/workflows/todo/cards.ts';
-import { markChecksInProgress } from '../../src/workflows/todo/checks-in-progress.ts';
 import type { WorkItem } from '../../src/workflows/todo/items.ts';
 import { workKinds } from '../../src/workflows/todo/kinds.ts';
 import { readVisibleObjectWork, workSourceOf } from '../../src/workflows/todo/open-work.ts';
-import { joinWork, readWork } from '../../src/workflows/todo/read.ts';
+import { type Overview, readOverview } from '../../src/workflows/todo/overview.ts';
+import { joinWork } from '../../src/workflows/todo/read.ts';
 import { workFacts } from '../../src/workflows/todo/wording.ts';
 import { list } from './list/list.ts';
 import { listSources } from './list/sources.ts';
@@ -45,7 +49,7 @@ export const todo = defineCommand({
   notDone: () => 'Can’t show the to-do list',
   summary: 'List the secrets that need attention',
   details: [
-    'Lists leaked, expiring and overdue values, old values to revoke, unverified deliveries, paused schedules and failing syncs. An item closes when its cause is gone, or when someone dismisses it.',
+    'Lists leaked, expiring and overdue values, old values to revoke, unverified deliveries, paused schedules, failing syncs and missing keys. An item closes when its cause is gone, or when someone dismisses it.',
   ],
   guide: 'review.md#the-to-do-list',
   examples: ['secret todo', 'secret todo media --kind expiring'],
@@ -57,10 +61,12 @@ export const todo = defineCommand({
   async handler(context, { namespace, kind, dismissed = false }) {
     const { mounts, all, cluster, scopes } = listSources(context, namespace);
     const waitMs = context.actor.surface === 'slack' ? slackWaitMs : undefined;
+    const depth = dismissed || kind !== undefined ? 'unready' : 'all';
     const lists = await Promise.all(
-      mounts.map(async ({ context: inMount, secrets }) => {
-        const work = await readWork(workSourceOf(inMount), secrets, context.call, { waitMs });
-        const items = (dismissed ? work.dismissed : await markChecksInProgress(inMount, work.open)).filter(
+      mounts.map(async ({ context: inMount, ...scope }) => {
+        const survey = await surveyApps(inMount, scope, depth);
+        const work = await readOverview(workSourceOf(inMount), survey, { waitMs });
+        const items = (dismissed ? work.dismissed : work.open).filter(
           (each) => each.kind === (kind ?? each.kind),
         );
         return { ...work, items: items.map((each) => ({ ...each, mayAct: mayWorkOn(inMount, each) })) };
@@ -77,7 +83,7 @@ export const todo = defineCommand({
       ...new Set(lists.flatMap((each) => each.gaps)),
       ...objects.gaps,
       ...staleCacheLines(cluster),
-      ...(all.length === 0 ? [nothingChecked] : []),
+      ...(all.length + items.length === 0 ? [nothingChecked] : []),
     ];
     // These aren't gaps, because the bot has never recorded any work in such a path.
     const unsupported = mounts.flatMap(({ context: { vault }, secrets }) =>
@@ -88,14 +94,25 @@ export const todo = defineCommand({
     const card: Card = dismissed
       ? { state: 'info', title: count(items.length, 'dismissed item'), lines: workLines(items, now) }
       : openCard({ found: items, checked: all, gaps }, now);
+    const apps = depth === 'all' ? lists : [];
+    const notes = appNotes(apps);
     return {
       card: {
         ...card,
-        lines: [...(card.lines ?? []), ...frozen, ...gaps, ...unsupportedPathLines(unsupported)],
+        lines: [
+          ...(card.lines ?? []),
+          ...crashLines(apps, namespace),
+          ...notes.lines,
+          ...frozen,
+          ...gaps,
+          ...unsupportedPathLines(unsupported),
+        ],
+        ...(notes.actions.length > 0 && { actions: [...(card.actions ?? []), ...notes.actions] }),
         details: freshnessLines(coverage),
       },
       facts: () => ({
         todo: items.map(workFacts),
+        ...(depth === 'all' && outdatedFacts(apps)),
         unchecked: uncheckedSources(cluster, {
           vault: coverage.unread.size > 0,
           ...([objects, ...lists].some((each) => each.gaps.length > 0) && { cluster: true }),
@@ -104,6 +121,14 @@ export const todo = defineCommand({
     };
   },
 });
+
+/** Nothing shows that a value is the cause, so these are no items. */
+function crashLines(overviews: readonly Overview[], namespace: string | undefined): readonly Text[] {
+  const names = unexplainedFailures(overviews).map(({ workload }) => formatWorkload(workload));
+  if (names.length === 0) return [];
+  const failing = `${nameOrCount(names, 'workload')} ${plural(names.length, 'is', 'are')} failing`;
+  return [[`${failing}. For details, run `, botCommand('secret list', { namespace })]];
+}
 
 async function freezesInTheWay(
   context: CommandContext,

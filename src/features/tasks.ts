@@ -71,8 +71,9 @@ export interface TaskContext
     Pick<
       CommandContext,
       'fleet' | 'snapshots' | 'records' | 'freezes' | 'gitops' | 'guards' | 'todoSources' | 'clock' | 'log'
-    >,
-    Required<Pick<WorkSource, 'awaitingValues'>> {
+    > {
+  /** Names the new secrets that wait for their first value. Their syncs are expected to fail. */
+  readonly awaitingValues: (call: Call) => Promise<ReadonlySet<string>>;
   readonly configuration: Configuration;
   readonly operations: Operations;
   readonly mounts: readonly WatchedMount[];
@@ -120,7 +121,7 @@ export interface MountIdentity {
   readonly skipsRoles: boolean;
 }
 
-export interface WatchedMount extends View, MountIdentity {
+export interface WatchedMount extends View, MountIdentity, Pick<WorkSource, 'readFailures'> {
   readonly ports: View;
   readonly metadataCache: MetadataCache;
 }

@@ -5,6 +5,7 @@ import { formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { reasonsOf } from '../../../src/changes/verdict/inventory-cards.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import { type Action, type Card, capitalise, mentionActor, type Text } from '../../../src/core/cards/card.ts';
+import { formatObjectName } from '../../../src/core/names/names.ts';
 import { staleCacheLines } from '../../../src/core/ports/cluster.ts';
 import { describeSyncProblem, isAboutWebhook } from '../../../src/core/ports/sync-health.ts';
 import { count, listInProse, nameOrCount, plural } from '../../../src/core/text.ts';
@@ -19,9 +20,10 @@ import { type OverdueRotation, overdueName } from '../../../src/keys/catalog/met
 import { describeUnmanaged } from '../../../src/keys/catalog/unmanaged-secrets.ts';
 import type { Value } from '../../../src/keys/metadata/history.ts';
 import { needsRotation } from '../../../src/keys/metadata/locations.ts';
-import { coverageLines, distinctWorkloads } from '../../../src/workflows/review/failing-workloads.ts';
 import { describePolicyStart } from '../../../src/workflows/rotation/schedule/policy-cards.ts';
+import { appNotes, distinctWorkloads, unexplainedFailures } from '../../../src/workflows/todo/app-notes.ts';
 import { workLines } from '../../../src/workflows/todo/cards.ts';
+import type { WorkItem } from '../../../src/workflows/todo/items.ts';
 import { kindsOfWork } from '../../../src/workflows/todo/kinds.ts';
 import { distinctProblems } from '../../../src/workflows/todo/problems.ts';
 import { activeFilters, matches } from './entries.ts';
@@ -41,6 +43,8 @@ export function listCard(listing: Listing, notes: readonly Text[], actions: read
     lines: [
       ...webhookLines(listing),
       ...lines,
+      ...appNotes(listing.catalogs).lines,
+      ...new Set(listing.catalogs.flatMap(({ gaps }) => gaps)),
       ...notes,
       ...laterStartLines(listing),
       ...(all.length + unmanaged.length === 0
@@ -147,12 +151,17 @@ interface Summary {
 const maxWorkLines = 3;
 
 function summarise(listing: Listing): Summary {
-  const { health, work, now } = listing;
-  const workloads = distinctWorkloads(health.survey.failing);
+  const { health, work, catalogs, now } = listing;
+  const workloads = distinctWorkloads(catalogs.flatMap(({ failing }) => failing));
+  // The title counts these secrets anyway.
+  const isCounted = ({ failure }: WorkItem): boolean =>
+    failure !== undefined && health.notSyncing.has(formatObjectName(failure));
   // Once the title mentions values, it counts all that the table marks.
-  const isUrgent = work.some(({ kind }) => kindsOfWork[kind].isWarning);
-  const open = isUrgent ? distinctProblems(work).filter(({ isBeingChecked }) => !isBeingChecked) : [];
-  const values = new Set(open.map(({ path, key }) => `${path} ${key}`)).size;
+  const isUrgent = work.some((each) => kindsOfWork[each.kind].isWarning && !isCounted(each));
+  const open = distinctProblems(work).filter((each) => isCounted(each) || (isUrgent && !each.isBeingChecked));
+  const values = new Set(
+    open.filter((each) => !isCounted(each)).map(({ path, target, key }) => `${path ?? target} ${key}`),
+  ).size;
   const problems = [
     ...(workloads.length === 0
       ? []
@@ -164,16 +173,15 @@ function summarise(listing: Listing): Summary {
     title: `${syncSummary(listing)}${problems.length === 0 ? '' : `, ${conjunction} ${problems.join(' and ')}`}`,
     lines: [
       ...reasonsOf(
-        workloads.map(({ workload, reason }) => ({
+        unexplainedFailures(catalogs).map(({ workload, reason }) => ({
           type: 'workload',
           name: formatWorkload(workload),
           ...unhealthyState(reason),
         })),
       ),
-      ...coverageLines(health.survey),
       ...workLines(open, now, maxWorkLines),
     ],
-    isWarning: problems.length > 0,
+    isWarning: problems.length + open.length > 0,
   };
 }
 
@@ -204,7 +212,7 @@ const adjectives = {
 } as const;
 
 function summariseMatches(listing: Listing): Summary {
-  const { request, coverage, shown, health, now } = listing;
+  const { request, coverage, shown, work, now } = listing;
   const filters = [...(request.failing === true ? (['failing'] as const) : []), ...activeFilters(request)];
   const isOnlyOverdue = filters.every((each) => each === 'overdue');
   const overdue = request.overdue === true ? overdueIn(listing) : [];
@@ -212,16 +220,20 @@ function summariseMatches(listing: Listing): Summary {
   const adjective = listInProse(filters.map((each) => adjectives[each]));
   const isIncomplete = coverage.unread.size > 0;
   const none = `${isIncomplete ? 'Can’t tell whether any' : 'No'} ${noun}s are ${adjective}`;
+  const causes = request.failing === true ? work.filter(({ failure, unmet }) => failure ?? unmet) : [];
+  // A cause may belong to no listed secret.
+  const isNone = amount + causes.length === 0;
+  const some = `${count(amount, noun)} ${plural(amount, 'is', 'are')} ${adjective}`;
   return {
-    title: amount === 0 ? none : `${count(amount, noun)} ${plural(amount, 'is', 'are')} ${adjective}`,
+    title: amount > 0 ? some : isNone ? none : 'Some apps don’t get their secrets',
     lines: [
       ...overdue.map((each) => overdueLine(each, now)),
+      ...workLines(causes, now, maxWorkLines),
       ...(request.unmanaged === true
         ? ['This counts each secret with a key that has no rotation policy and no expiry date.']
         : []),
-      ...coverageLines(health.survey),
     ],
-    isWarning: isIncomplete || (amount > 0 && !isOnlyOverdue),
+    isWarning: isIncomplete || (!isNone && !isOnlyOverdue),
   };
 }
 

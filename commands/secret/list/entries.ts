@@ -4,24 +4,17 @@ import { formatObjectName, KeyName } from '../../../src/core/names/names.ts';
 import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { credentialsPath } from '../../../src/core/ports/vault.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
-import {
-  type Catalog,
-  type CatalogPath,
-  fetchesKey,
-  type KeyRow,
-  keyCoverage,
-  keyRows,
-} from '../../../src/keys/catalog/catalog.ts';
-import type { Coverage, Freshness } from '../../../src/keys/catalog/read-cache.ts';
+import { type CatalogPath, fetchesKey, type KeyRow, keyRows } from '../../../src/keys/catalog/catalog.ts';
+import type { Coverage } from '../../../src/keys/catalog/read-cache.ts';
 import type { Value } from '../../../src/keys/metadata/history.ts';
 import { needsRotation } from '../../../src/keys/metadata/locations.ts';
-import { findOpenWork, type WorkItem } from '../../../src/workflows/todo/items.ts';
+import type { WorkItem } from '../../../src/workflows/todo/items.ts';
 import type { WorkKind } from '../../../src/workflows/todo/kinds.ts';
-import { byUrgency } from '../../../src/workflows/todo/order.ts';
+import type { Overview } from '../../../src/workflows/todo/overview.ts';
+import { joinWork } from '../../../src/workflows/todo/read.ts';
 import type { MountSecrets } from './sources.ts';
 
-export interface MountCatalog extends MountSecrets {
-  readonly catalog: Catalog;
+export interface MountCatalog extends Overview, Pick<MountSecrets, 'context' | 'secrets'> {
   readonly coverage: Coverage;
 }
 
@@ -45,19 +38,7 @@ export interface KeyFilters {
   readonly unmanaged?: boolean | undefined;
 }
 
-export function readCatalogs(
-  mounts: readonly MountSecrets[],
-  freshnessIn: (vault: string) => Freshness,
-): Promise<readonly MountCatalog[]> {
-  return Promise.all(
-    mounts.map(async ({ context, secrets }) => {
-      const catalog = await context.rotations.catalog(secrets, context.call, freshnessIn(context.view.vault));
-      return { context, secrets, catalog, coverage: keyCoverage(catalog) };
-    }),
-  );
-}
-
-export function entriesOf(mounts: readonly MountCatalog[], now: number): readonly Entry[] {
+export function entriesOf(mounts: readonly MountCatalog[]): readonly Entry[] {
   const byName = new Map<string, Entry>();
   for (const mount of mounts) {
     const { context, secrets, coverage } = mount;
@@ -69,7 +50,7 @@ export function entriesOf(mounts: readonly MountCatalog[], now: number): readonl
       byName.set(name, entry);
       entries.set(secret, entry);
     }
-    addCatalog(entries, mount, now);
+    addCatalog(entries, mount);
   }
   return [...byName.values()];
 }
@@ -104,11 +85,7 @@ export function unlistedPaths(
   ];
 }
 
-function addCatalog(
-  entries: ReadonlyMap<SyncedSecret, Entry>,
-  { catalog, context }: MountCatalog,
-  now: number,
-): void {
+function addCatalog(entries: ReadonlyMap<SyncedSecret, Entry>, { catalog, open }: MountCatalog): void {
   function add(reader: SyncedSecret, keys: readonly ListedKey[]): void {
     const entry = entries.get(reader);
     if (entry !== undefined) entry.keys = entry.keys.length === 0 ? keys : entry.keys.concat(keys);
@@ -116,11 +93,7 @@ function addCatalog(
   for (const each of catalog.paths) for (const [reader, keys] of keysByOwner(each)) add(reader, keys);
   for (const row of keyRows({ paths: [], roles: catalog.roles }))
     for (const reader of ownersOf(row)) add(reader, [row]);
-  for (const item of findOpenWork(
-    { ...catalog, todoSources: context.todoSources, workloads: context.workloads },
-    now,
-  ))
-    for (const reader of ownersOf(item)) entries.get(reader)?.work.push(item);
+  for (const item of open) for (const reader of ownersOf(item)) entries.get(reader)?.work.push(item);
 }
 
 /** Most paths have one reader, which shares the cached keys, so that a long list needn't copy them. */
@@ -207,5 +180,5 @@ export function sortBy<Item>(
 
 /** The open work of these secrets, most urgent first. */
 export function workOf(entries: readonly Entry[]): readonly WorkItem[] {
-  return [...new Set(entries.flatMap(({ work }) => work))].toSorted(byUrgency);
+  return joinWork([[...new Set(entries.flatMap(({ work }) => work))]]);
 }

@@ -11,7 +11,7 @@ import type { CommandContext } from '../../../src/interfaces/dispatcher/command.
 import { externalSecretFacts } from '../../../src/interfaces/dispatcher/facts/queries.ts';
 import { fetchesKey, type KeyRow, workloadsOfKey } from '../../../src/keys/catalog/catalog.ts';
 import { modeOf } from '../../../src/keys/metadata/rotation-policy.ts';
-import { distinctWorkloads } from '../../../src/workflows/review/failing-workloads.ts';
+import { distinctWorkloads, outdatedFacts } from '../../../src/workflows/todo/app-notes.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
 import { workFacts } from '../../../src/workflows/todo/wording.ts';
 import {
@@ -27,25 +27,18 @@ import { type Listing, overdueIn } from './listing.ts';
 import { loginFacts, testedKeys } from './logins.ts';
 
 export function listFacts(listing: Listing): ResultFacts {
-  const {
-    request,
-    shown,
-    health: { survey },
-    work,
-    unmanaged,
-    coverage,
-    now,
-  } = listing;
+  const { request, shown, catalogs, work, unmanaged, coverage, now } = listing;
   const names = new Set(shown.map(({ name }) => name));
   return {
     workloads: distinctWorkloads(
-      survey.failing.filter(({ reader }) => names.has(formatObjectName(reader))),
+      catalogs.flatMap(({ failing }) => failing).filter(({ reader }) => names.has(formatObjectName(reader))),
     ).map(({ workload }) => ({
       kind: workload.kind,
       name: formatObjectName(workload),
       state: 'failing',
     })),
-    skippedWorkloads: distinctWorkloads(survey.skipped).length,
+    ...outdatedFacts(catalogs),
+    skippedWorkloads: new Set(catalogs.flatMap(({ survey }) => survey.skipped.map(formatWorkload))).size,
     externalSecrets: shown.map(({ secret }) => externalSecretFacts(secret)),
     keys: [
       ...keyFacts(listing),

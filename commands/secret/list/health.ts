@@ -1,9 +1,8 @@
-/** Finds out which secrets of `secret list` don't sync, or have a failing workload. */
+/** Finds out which secrets of `secret list` don't sync, and whether Vault or External Secrets is the cause. */
 
 import { waitAtMost } from '../../../src/core/async/promises.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { shownVaultName } from '../../../src/core/ports/fleet.ts';
-import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { joinOutages, outagesAmong, type SyncOutage } from '../../../src/core/ports/sync-health.ts';
 import { isLoginFault } from '../../../src/core/ports/vault-health.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
@@ -11,11 +10,6 @@ import { describeOutage } from '../../../src/workflows/health/wording.ts';
 import { lossTitles } from '../../../src/workflows/lost-data/cards.ts';
 import { type OpenLoss, readKnownLosses } from '../../../src/workflows/lost-data/open-losses.ts';
 import { secretsAwaitingValues } from '../../../src/workflows/proposals/stored-proposals.ts';
-import {
-  joinSurveys,
-  surveyWorkloads,
-  type WorkloadSurvey,
-} from '../../../src/workflows/review/failing-workloads.ts';
 import type { ListSources, MountSecrets } from './sources.ts';
 
 export interface Health {
@@ -25,12 +19,9 @@ export interface Health {
   readonly faults: readonly string[];
   /** The broken parts of External Secrets that the statuses of the listed secrets don't show yet. */
   readonly syncOutages: readonly SyncOutage[];
-  readonly survey: WorkloadSurvey;
   /** The names of the secrets that don't sync, although they aren't waiting for a first value. */
   readonly notSyncing: ReadonlySet<string>;
   readonly waiting: ReadonlySet<string>;
-  /** The names of the secrets that a failing workload uses. */
-  readonly failing: ReadonlySet<string>;
 }
 
 export async function readHealth(
@@ -41,9 +32,8 @@ export async function readHealth(
   const awaiting = notReady.length === 0 ? new Set() : await secretsAwaitingValues(gitops, call);
   // Ask Vault directly whether it is sealed. The ExternalSecrets may still be Ready, because External Secrets
   // notices only at their next refresh, up to an hour later.
-  const [vaults, survey, losses] = await Promise.all([
+  const [vaults, losses] = await Promise.all([
     findOutages(mounts),
-    surveyMounts(mounts),
     readKnownLosses({ records, call, noSigningKey }),
   ]);
   return {
@@ -53,15 +43,9 @@ export async function readHealth(
       joinOutages(mounts.flatMap(({ context }) => context.secretSync.syncHealth())),
       all.filter(({ ready }) => ready.status === 'True'),
     ),
-    survey,
     notSyncing: new Set(notReady.filter((name) => !awaiting.has(name))),
     waiting: new Set(notReady.filter((name) => awaiting.has(name))),
-    failing: new Set(survey.failing.map(({ reader }) => formatObjectName(reader))),
   };
-}
-
-export function isFailing(secret: SyncedSecret, { failing }: Health): boolean {
-  return secret.ready.status !== 'True' || failing.has(formatObjectName(secret));
 }
 
 /** The list comes from caches, so it doesn't wait for a hanging Vault. The check continues, and the next list has its result. */
@@ -98,10 +82,4 @@ function describeLoss({ instance, incident }: OpenLoss, mounts: readonly MountSe
   if (listed === undefined) return [];
   const name = shownVaultName(listed.context.fleet, listed.context.view.vault);
   return [`${name === undefined ? '' : `${name}: `}${lossTitles[incident.loss.code]}`];
-}
-
-async function surveyMounts(mounts: readonly MountSecrets[]): Promise<WorkloadSurvey> {
-  return joinSurveys(
-    await Promise.all(mounts.map(({ context, secrets }) => surveyWorkloads(context, secrets))),
-  );
 }

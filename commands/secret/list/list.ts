@@ -9,6 +9,7 @@ import { commandPart, defineCommand, type WiredTo } from '../../../src/interface
 import { uncheckedSources } from '../../../src/interfaces/dispatcher/facts/queries.ts';
 import { typedCommand } from '../../../src/interfaces/dispatcher/help.ts';
 import { reportFreezes, uncheckedLines } from '../../../src/interfaces/dispatcher/signed-state.ts';
+import { appNotes } from '../../../src/workflows/todo/app-notes.ts';
 import { parseScopes } from '../policy/scope.ts';
 import { listCard } from './cards.ts';
 import { activeFilters, type Entry, matches } from './entries.ts';
@@ -92,7 +93,7 @@ export const list = defineCommand({
   async handler(context, { unread, ...request }): Promise<CommandReply> {
     if (unread) return commandPart(context, 'listUnread')(context, onlyName(request));
     const listing = await readListing(context, request);
-    const { cluster, health, coverage, shown } = listing;
+    const { cluster, health, coverage, shown, catalogs } = listing;
     const isAboutDates = activeFilters(request).length > 0;
     const { lines: frozen, freezes } = isAboutDates
       ? { lines: [], freezes: undefined }
@@ -112,7 +113,7 @@ export const list = defineCommand({
           ...(isAboutDates
             ? { vault: hasGaps, 'role-policies': hasGaps && isUnsigned }
             : { freezes: freezes === undefined, proposals, dates: hasGaps }),
-          pods: health.survey.unchecked.length > 0,
+          pods: catalogs.some(({ survey }) => survey.hasUncheckedApp),
         }),
         ...listFacts(listing),
         freezes,
@@ -132,13 +133,17 @@ function onlyName({ namespace, ...flags }: ListRequest): string | undefined {
   });
 }
 
-function actionsOf({ request, health, shown, work }: Listing): readonly Action[] {
-  const broken = shown.find(({ name }) => health.notSyncing.has(name) || health.failing.has(name))?.name;
+function actionsOf({ request, health, failing, shown, work, catalogs }: Listing): readonly Action[] {
+  const broken = shown.find(
+    (each) =>
+      health.notSyncing.has(each.name) || failing.has(each.name) || each.work.some(({ unmet }) => unmet),
+  )?.name;
   const byAge = typedCommand(list, { ...request, sort: 'age' });
   return [
     ...(broken === undefined
       ? []
       : [{ label: `Diagnose ${broken}`, command: botCommand('secret status', { target: broken }) }]),
+    ...appNotes(catalogs).actions,
     ...(work.length === 0 ? [] : [{ label: 'To-do list', command: botCommand('secret todo') }]),
     ...(shown.length < 2 || request.sort === 'age' ? [] : [{ label: 'Oldest first', command: byAge }]),
     ...setUpActions(shown),

@@ -1,11 +1,19 @@
 /** Reads, filters and sorts the secrets that `secret list` shows. */
 
+import { type AppSurvey, surveyApps } from '../../../src/changes/apps/survey.ts';
+import { findUnmet } from '../../../src/changes/apps/unmet.ts';
+import { within } from '../../../src/core/async/call.ts';
+import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
+import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { keyCoverage } from '../../../src/keys/catalog/catalog.ts';
 import type { OverdueRotation } from '../../../src/keys/catalog/metadata-cache.ts';
 import { type Coverage, joinCoverage } from '../../../src/keys/catalog/read-cache.ts';
-import { markChecksInProgress } from '../../../src/workflows/todo/checks-in-progress.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
+import { workSourceOf } from '../../../src/workflows/todo/open-work.ts';
+import { findFailing, readOverview } from '../../../src/workflows/todo/overview.ts';
+import { joinWork, type WorkSource } from '../../../src/workflows/todo/read.ts';
 import {
   activeFilters,
   deadlineOf,
@@ -16,11 +24,10 @@ import {
   matches,
   nextKey,
   oldestKey,
-  readCatalogs,
   sortBy,
   workOf,
 } from './entries.ts';
-import { type Health, isFailing, readHealth } from './health.ts';
+import { type Health, readHealth } from './health.ts';
 import { type ListSources, listSources } from './sources.ts';
 
 export const sortOrders = ['age', 'due', 'name'] as const;
@@ -35,12 +42,14 @@ export interface Listing extends ListSources {
   readonly request: ListRequest;
   readonly now: number;
   readonly health: Health;
+  /** The names of the secrets that a failing workload uses. */
+  readonly failing: ReadonlySet<string>;
   readonly catalogs: readonly MountCatalog[];
   readonly coverage: Coverage;
   /** Before the filters on keys. */
   readonly entries: readonly Entry[];
   readonly shown: readonly Entry[];
-  /** The open work of the shown secrets. */
+  /** The open work of the shown secrets, and the work that belongs to none. */
   readonly work: readonly WorkItem[];
 }
 
@@ -54,40 +63,60 @@ export async function readListing(context: CommandContext, request: ListRequest)
   const filters = activeFilters(request);
   const isOnlyFailing = request.failing === true;
   // A question about dates doesn't depend on pods, and reports an outage of Vault as unreadable paths.
-  const health = await readHealth(
-    context,
-    filters.length === 0 || isOnlyFailing ? sources : { ...sources, mounts: [] },
-  );
-  const mounts = sources.mounts.map((each) =>
-    isOnlyFailing ? { ...each, secrets: each.secrets.filter((secret) => isFailing(secret, health)) } : each,
-  );
+  const isAboutApps = filters.length === 0 || isOnlyFailing;
+  const [health, ...surveyed] = await Promise.all([
+    readHealth(context, isAboutApps ? sources : { ...sources, mounts: [] }),
+    ...sources.mounts.map(async ({ context, ...scope }) => {
+      const survey = await surveyApps(context, isAboutApps ? scope : { ...scope, secrets: [] }, 'all');
+      return { context, survey: isOnlyFailing ? onlyFailing(context, survey) : { ...survey, ...scope } };
+    }),
+  ]);
   const mayBePartial =
     context.actor.surface === 'slack' && filters.length === 0 && request.sort === undefined;
-  const catalogs = await readCatalogs(mounts, (vault) => ({
-    isOffline: health.outages.has(vault),
-    waitMs: mayBePartial && sources.all.length > maxSecretsToWaitFor ? briefWaitMs : undefined,
-  }));
-  const now = context.clock.now();
-  const entries = await withChecksInProgress(entriesOf(catalogs, now));
+  const waitMs = mayBePartial && sources.all.length > maxSecretsToWaitFor ? briefWaitMs : undefined;
+  const catalogs = await Promise.all(
+    surveyed.map(async ({ context, survey }): Promise<MountCatalog> => {
+      const isOffline = health.outages.has(context.view.vault);
+      const overview = await readOverview(sourceOf(context), survey, { isOffline, waitMs });
+      return { ...overview, context, secrets: survey.secrets, coverage: keyCoverage(overview.catalog) };
+    }),
+  );
+  const failing = new Set(
+    catalogs.flatMap((each) => each.failing).map(({ reader }) => formatObjectName(reader)),
+  );
+  const entries = entriesOf(catalogs);
   const matching = entries.filter((entry) => filters.every((filter) => matches(entry, filter)));
   const shown =
-    request.sort === undefined ? problemsFirst(matching, health) : sortBy(matching, sortKeys[request.sort]);
+    request.sort === undefined ? problemsFirst(matching, failing) : sortBy(matching, sortKeys[request.sort]);
+  const withoutSecret = catalogs.map(({ open }) => open.filter(({ readers }) => readers.length === 0));
+  const work = joinWork([workOf(shown), ...(filters.length === 0 ? withoutSecret : [])]);
   const coverage = joinCoverage(catalogs.map((each) => each.coverage));
-  return { ...sources, request, now, health, catalogs, coverage, entries, shown, work: workOf(shown) };
+  const now = context.clock.now();
+  return { ...sources, request, now, health, failing, catalogs, coverage, entries, shown, work };
 }
 
-async function withChecksInProgress(entries: readonly Entry[]): Promise<readonly Entry[]> {
-  const marked = new Map<WorkItem, WorkItem>();
-  for (const [context, group] of Map.groupBy(entries, (entry) => entry.context)) {
-    const items = [
-      ...new Set(group.flatMap(({ work }) => work.filter(({ kind }) => kind === 'undelivered'))),
-    ];
-    const results = await markChecksInProgress(context, items);
-    for (const [index, item] of items.entries())
-      if (results[index]?.isBeingChecked) marked.set(item, results[index]);
-  }
-  if (marked.size === 0) return entries;
-  return entries.map((entry) => ({ ...entry, work: entry.work.map((item) => marked.get(item) ?? item) }));
+/** Narrows the survey before Vault is asked about its secrets. */
+function onlyFailing(context: CommandContext, survey: AppSurvey): AppSurvey {
+  const broken = new Set([
+    ...findFailing(context, survey).map(({ reader }) => reader),
+    ...findUnmet(context, survey, () => undefined).flatMap(({ isStuck, readers }) =>
+      isStuck ? readers : [],
+    ),
+  ]);
+  const isKept = (secret: SyncedSecret): boolean => secret.ready.status !== 'True' || broken.has(secret);
+  const consumers = survey.consumers.filter(({ reader }) => isKept(reader));
+  return { ...survey, secrets: survey.secrets.filter(isKept), consumers };
+}
+
+/** The caches show which secrets don't sync, so the list doesn't depend on the Events that say why. */
+function sourceOf(context: CommandContext): CommandContext & WorkSource {
+  const source = workSourceOf(context);
+  const readFailures: WorkSource['readFailures'] = (call) =>
+    within(call, briefWaitMs, 'reading Events', source.readFailures).catch((error: unknown) => {
+      if (!isRecoverable(error, call)) throw error;
+      return [];
+    });
+  return { ...source, readFailures };
 }
 
 const sortKeys: Readonly<Record<(typeof sortOrders)[number], (entry: Entry) => string | undefined>> = {
@@ -99,7 +128,7 @@ const sortKeys: Readonly<Record<(typeof sortOrders)[number], (entry: Entry) => s
   name: ({ name }) => name,
 };
 
-function problemsFirst(entries: readonly Entry[], health: Health): readonly Entry[] {
+function problemsFirst(entries: readonly Entry[], withFailure: Listing['failing']): readonly Entry[] {
   const {
     notReady = [],
     failing = [],
@@ -107,7 +136,7 @@ function problemsFirst(entries: readonly Entry[], health: Health): readonly Entr
     rest = [],
   } = Object.groupBy(entries, ({ name, secret, work }) => {
     if (secret.ready.status !== 'True') return 'notReady';
-    if (health.failing.has(name)) return 'failing';
+    if (withFailure.has(name)) return 'failing';
     return work.length > 0 ? 'open' : 'rest';
   });
   return [...notReady, ...failing, ...open, ...rest];

@@ -1,5 +1,6 @@
 /** Collects the secrets for `secret list` from every Vault mount in which the user may read secrets. */
 
+import type { AppScope } from '../../../src/changes/apps/survey.ts';
 import { clusterOf, inCluster, withoutCluster } from '../../../src/core/names/cluster-prefix.ts';
 import { formatPlainName, locate, noFocus } from '../../../src/core/names/locate.ts';
 import { type ClusterName, formatObjectName, type ObjectName } from '../../../src/core/names/names.ts';
@@ -19,9 +20,8 @@ import {
 } from '../../../src/workflows/rotation/batch/selection.ts';
 import { parseScopes } from '../policy/scope.ts';
 
-export interface MountSecrets {
+export interface MountSecrets extends AppScope {
   readonly context: CommandContext;
-  readonly secrets: readonly SyncedSecret[];
 }
 
 export interface ListSources {
@@ -46,13 +46,19 @@ export function listSources(context: CommandContext, filter: string | undefined)
   const loaded = contexts.filter(({ cluster }) => cluster.health().ready);
   const searched = loaded.length > 0 ? loaded : contexts;
   const selectors = scopes?.map((scope) => selectorOf(searched, scope));
-  const mounts = searched.map((each) => ({ context: each, secrets: selectIn(each, selectors) }));
+  const includes = (object: ObjectName): boolean =>
+    (selectors?.some(({ hasName }) => hasName(object)) ?? true) &&
+    mountViews(context.fleet).some(({ permissions }) =>
+      permissions.allows(context.actor, 'read', { namespace: object.namespace }),
+    );
+  const mounts = searched.map((each) => ({ context: each, secrets: selectIn(each, selectors), includes }));
+  const views = mountViews(context.fleet).filter(({ cluster }) => cluster.health().ready);
   return {
     scopes,
     mounts,
     all: distinct(mounts),
     cluster: joinHealth(contexts),
-    unmanaged: unmanagedIn(context, selectors),
+    unmanaged: findUnmanagedSecrets(views).filter(includes),
     isSearch: selectors?.some(({ kind }) => kind === 'search') === true,
   };
 }
@@ -107,18 +113,6 @@ function matcherOf(scope: FreezeScope): (object: ObjectName) => boolean {
       (pattern.test(namespace) || pattern.test(formatPlainName(object))) && isInScopeCluster(scope, cluster)
     );
   };
-}
-
-function unmanagedIn(
-  { fleet, actor }: CommandContext,
-  selectors: readonly Selector[] | undefined,
-): readonly OtherExternalSecret[] {
-  const views = mountViews(fleet).filter(({ cluster }) => cluster.health().ready);
-  return findUnmanagedSecrets(views).filter(
-    (each) =>
-      (selectors?.some(({ hasName }) => hasName(each)) ?? true) &&
-      views.some(({ permissions }) => permissions.allows(actor, 'read', { namespace: each.namespace })),
-  );
 }
 
 function distinct(mounts: readonly MountSecrets[]): readonly SyncedSecret[] {

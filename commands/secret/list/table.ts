@@ -8,7 +8,6 @@ import { needsRotation } from '../../../src/keys/metadata/locations.ts';
 import { modeOf } from '../../../src/keys/metadata/rotation-policy.ts';
 import { workLabel } from '../../../src/workflows/todo/wording.ts';
 import { deadlineOf, type Entry, nextKey, oldestKey, workOf } from './entries.ts';
-import type { Health } from './health.ts';
 import type { Listing } from './listing.ts';
 
 const cells = {
@@ -41,27 +40,32 @@ export function tableOf(listing: Listing): Table {
 }
 
 /** The table of JSON output, which keeps the columns of earlier releases. */
-export function tableWithPaths({ shown, health, mounts }: Listing): Table {
+export function tableWithPaths(listing: Listing): Table {
+  const { shown, mounts } = listing;
   const mount = [...new Set(mounts.map((each) => each.context.vault.mount))].join(' or ');
   return {
     columns: ['Secret', 'State', `Path in ${mount}`],
     rows: shown.map((each) => [
       each.name,
-      problemOf(each, health) ?? 'Ready',
+      problemOf(each, listing) ?? 'Ready',
       pathsOf(each.secret).join(', ') || 'by search',
     ]),
   };
 }
 
-function problemOf({ name, secret: { ready } }: Entry, { waiting, failing }: Health): string | undefined {
+function problemOf(
+  { name, secret: { ready } }: Entry,
+  { health: { waiting }, failing }: Listing,
+): string | undefined {
   if (ready.status === 'True') return failing.has(name) ? 'workload failing' : undefined;
   return waiting.has(name) ? 'waiting for a value' : ready.reason;
 }
 
-function stateCell(entry: Entry, { health }: Listing): string {
-  const [item] = workOf([entry]);
+function stateCell(entry: Entry, listing: Listing): string {
+  const [item] = entry.work.length < 2 ? entry.work : workOf([entry]);
   const label = item && workLabel(item);
-  return (item?.kind === 'leaked' ? label : problemOf(entry, health)) ?? label ?? '';
+  const isCause = item?.kind === 'leaked' || item?.kind === 'key-missing';
+  return (isCause ? label : problemOf(entry, listing)) ?? label ?? '';
 }
 
 function ageCell(entry: Entry, { now }: Listing): string {

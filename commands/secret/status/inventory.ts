@@ -23,7 +23,7 @@ import {
 } from '../../../src/changes/holders/newest-value.ts';
 import { unsupportedPathHolder } from '../../../src/changes/holders/unsupported-holders.ts';
 import { predictVersionEffects } from '../../../src/changes/holders/version-effects.ts';
-import { isBehind, mayHaveReloaded } from '../../../src/changes/holders/workload-values.ts';
+import { isBehind, isOutdated } from '../../../src/changes/holders/workload-values.ts';
 import { withReading } from '../../../src/changes/reading/reading.ts';
 import type { Holder, HolderState, Inventory } from '../../../src/changes/verdict/inventory.ts';
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
@@ -214,9 +214,7 @@ function valueState(
 ): Finding {
   const isAnyBehind = (answer: 'no' | 'unknown'): boolean =>
     uses.some((each) => newest.some((version) => isBehind(each, version, answer)));
-  const isStale = uses.some((each) =>
-    newest.some((version) => isBehind(each, version, 'no') && !mayHaveReloaded(each, version)),
-  );
+  const isStale = uses.some((each) => isOutdated(each, newest));
   if (uses.some(({ workload }) => workload.hasValuesError))
     return { state: isStale ? 'stale' : 'unverifiable', reason: { code: 'values-error' } };
   if (isStale) return staleState(uses, newest);

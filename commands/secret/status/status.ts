@@ -19,7 +19,7 @@ import { takeInventory } from './inventory.ts';
 import { readLastCopies, withLastCopies } from './last-copies.ts';
 import { loginHolders, loginTestFacts } from './logins.ts';
 import { readDynamicRole, readPath, readStaticRole } from './reads.ts';
-import { findUnmetReferences, withUnmet } from './references.ts';
+import { unmetHolders, withStuckPods, withUnmet } from './references.ts';
 import { issuerFacts, whileBeingChecked, withWork } from './work.ts';
 
 const schema = z.object({ target: secretTarget() });
@@ -57,7 +57,12 @@ export const status = defineCommand({
     const found = await findSecretOrCertificate(context, target, 'read', () =>
       context.secrets.find(target, 'read'),
     ).catch((error: unknown) => ({ error }));
-    if ('error' in found) return commandPart(context, 'unreadStatus')(context, target, found.error);
+    if ('error' in found)
+      return commandPart(context, 'unreadStatus')(
+        context,
+        target,
+        await withStuckPods(context, target, found.error),
+      );
     if ('certificate' in found) {
       const { certificate } = found;
       return {
@@ -82,10 +87,8 @@ export const status = defineCommand({
     const isReady = secret.target.ready.status === 'True';
     const isWaiting =
       !isReady && (await secretsAwaitingValues(context.gitops, context.call)).has(secret.name);
-    const [inCluster, unmet] = await Promise.all([
-      takeInventory(context, secret, paths, target),
-      findUnmetReferences(context, secret, paths),
-    ]);
+    const inCluster = await takeInventory(context, secret, paths, target);
+    const unmet = unmetHolders(work.unmet);
     const inventory = {
       ...inCluster,
       others: [...withUnmet(unmet, inCluster.others), ...loginHolders(context, secret.name, work)],

@@ -23,6 +23,7 @@ import { createDataChecks } from '../../workflows/lost-data/hold.ts';
 import { secretsAwaitingValues } from '../../workflows/proposals/stored-proposals.ts';
 import { WorkCount, workReadings } from '../../workflows/todo/count.ts';
 import { type ErasureOptions, watchErasedRecords } from '../../workflows/todo/erased-records.ts';
+import { readUnexpectedFailures } from '../../workflows/todo/read.ts';
 import type { StartOptions } from '../connect/adapters.ts';
 import { featureParts, features } from '../features.ts';
 import { NewEntryWatch } from './new-entries/watch.ts';
@@ -78,7 +79,8 @@ export function startConfiguredWatch(
     mounts: fleet.mounts.map((mount) => {
       const ports = fleet.viewOf(viewOfMount(mount));
       const metadataCache = metadataCacheOf({ ...ports, records, clock, settings: configuration.limits });
-      return { ...ports, ...identifyMount(fleet, mount), ports, metadataCache };
+      const readFailures = (call: Call) => readUnexpectedFailures(ports.secretSync, gitops, call);
+      return { ...ports, ...identifyMount(fleet, mount), ports, metadataCache, readFailures };
     }),
     signals: {},
   };

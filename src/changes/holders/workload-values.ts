@@ -24,6 +24,11 @@ export function isBehind(consumer: ObservedConsumer, newest: NewestValue, answer
   return newest.isReadBy(consumer.reader) && hasUsedKeys(consumer, newest) === answer;
 }
 
+/** Whether a workload certainly still has an older value than one of these. */
+export function isOutdated(consumer: ObservedConsumer, newest: readonly NewestValue[]): boolean {
+  return newest.some((each) => isBehind(consumer, each, 'no') && !mayHaveReloaded(consumer, each));
+}
+
 /**
  * Whether Reloader may have restarted the workload for this value, although its containers seem to be older. Kubernetes
  * reports whole seconds, so a container that starts in the second of the write appears to precede it.

@@ -29,16 +29,23 @@ export function mayRereadFile(workload: Workload): boolean {
   return workload.reading === undefined && followsAnswer(workload);
 }
 
+interface ReadValue {
+  readonly path: VaultPath;
+  /** Set if the caller has already read it. */
+  readonly metadata?: SecretMetadata;
+  isReadBy(reader: Consumer['reader']): boolean;
+}
+
 /** Returns a function that adds what is known to a consumer. Only reads Vault if there may be an answer to find. */
 export async function findReading(
   context: ReadingContext,
-  change: ChangedValues & Pick<DeliveryChoices, 'rereads'>,
+  change: ChangedValues & Pick<DeliveryChoices, 'rereads'> & Pick<ReadValue, 'metadata'>,
   consumers: readonly Consumer[],
 ): Promise<<Each extends Consumer>(consumer: Each) => Each> {
   const [servers, metadata] = await Promise.all([
     findServers(context, change, consumers),
     consumers.some(({ workload }) => followsAnswer(workload))
-      ? readMetadata(context, change.path)
+      ? (change.metadata ?? readMetadata(context, change.path))
       : undefined,
   ]);
   // Threat: the app read the file only at startup after all, and its leak is closed while it still uses the value.
@@ -70,7 +77,7 @@ const cautiousFirst = ['as-server', 'at-start', undefined, 'continuously'] as co
 /** Adds what is known to the consumers of several paths, any of whose keys may have changed. */
 export async function withReading<Each extends Consumer>(
   context: ReadingContext,
-  values: readonly { readonly path: VaultPath; isReadBy(reader: Consumer['reader']): boolean }[],
+  values: readonly ReadValue[],
   consumers: readonly Each[],
 ): Promise<readonly Each[]> {
   const found = await Promise.all(
@@ -78,7 +85,7 @@ export async function withReading<Each extends Consumer>(
       const own = consumers.filter(({ reader }) => value.isReadBy(reader));
       return {
         own: new Set(own),
-        complete: await findReading(context, { path: value.path, keys: undefined }, own),
+        complete: await findReading(context, { ...value, keys: undefined }, own),
       };
     }),
   );

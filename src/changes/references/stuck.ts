@@ -49,14 +49,14 @@ export function findStuckReferences(
       ({ targetSecret }) => targetSecret === secret,
     );
     // One that fails may be the one that supplies the key.
-    const reader = writers.find((each) => !isWorking(each)) ?? writers[0];
+    const reader = writers.find((each) => !hasSecret(each)) ?? writers[0];
     const found = reader && findStuckOnKeys(ports, reader, workload, waiting, keysAt);
     return found ?? findStuckOnSecret(ports, workload, secret, waiting, reader) ?? [];
   });
 }
 
 /** External Secrets also reports Ready if it has deleted the Secret, or has none to merge into. */
-export function isWorking(reader: SyncedSecret): boolean {
+export function hasSecret(reader: SyncedSecret): boolean {
   return (
     reader.ready.status === 'True' && !isFailingSecret(reader) && reader.ready.reason !== 'SecretMissing'
   );

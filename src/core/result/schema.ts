@@ -219,7 +219,7 @@ const todo = listOf('Items of the to-do list that you have permission to view, m
     'Kind of item, such as `leaked`, `expiring` or `revocation`. `secret todo --help` lists them all',
   ),
   secret: text(
-    '`namespace/name` of an ExternalSecret that the item concerns, or of a leaked Certificate or Secret',
+    '`namespace/name` of an ExternalSecret that the item concerns, or of a leaked Certificate, or a leaked or missing Secret',
   ),
   path: text('Vault path, or the path of a database role’s credentials').optional(),
   key: text('Name of the key. Absent if the item concerns the whole path').optional(),
@@ -245,6 +245,12 @@ const todo = listOf('Items of the to-do list that you have permission to view, m
   needsUndo: flag(
     'Whether the app failed with this version. Unless it has recovered, undo the change instead of syncing',
   ).optional(),
+  missing: listOf('For `key-missing`: what each workload lacks', {
+    workload: text('Kind and `namespace/name`'),
+    secret: text('Name of the Kubernetes Secret'),
+    keys: texts('Keys that it lacks. Empty if the Secret doesn’t exist, or gets no value at all'),
+    stuck: flag('Whether a pod is waiting for it already'),
+  }).optional(),
   blockedBy: text(
     'Why Chatelaine would refuse to replace the value, such as `encryption-key` or `no-reader-updates`',
   ).optional(),
@@ -384,6 +390,11 @@ export const CommandResult = z.strictObject({
   databaseUsers: databaseUsers.optional(),
   loginChecks: loginChecks.optional(),
   otherHolders: otherHolders.optional(),
+  outdatedWorkloads: listOf('Workloads that `secret list` or `secret todo` found with an older value', {
+    kind: text('Kind of workload'),
+    name: text('`namespace/name`'),
+    secret: text('`namespace/name` of the ExternalSecret to sync'),
+  }).optional(),
   skippedWorkloads: integer(
     'Number of workloads whose pods `secret list` didn’t check, because there are too many. Kubernetes reports all their pods as ready',
   ).optional(),

@@ -309,6 +309,12 @@ function parseFullName(target: string): ObjectName {
   return { namespace: namespace.data, name: name.data };
 }
 
+export function describeMissingStore({ kind, name }: SyncedSecret['store']): string {
+  return `names the ${kind} ${quote(name)}, which doesn’t exist`;
+}
+
+export const missingStoreAdvice = 'Correct the name and the kind in its secretStoreRef, or create the store';
+
 /** Says why the ExternalSecret `owner` isn't among those of the mount. */
 export function notInMount(target: string, secretSync: SecretSync, owner: ObjectName): ChatelaineError {
   const other = secretSync
@@ -317,8 +323,8 @@ export function notInMount(target: string, secretSync: SecretSync, owner: Object
   const store = other?.store.name ? `${other.store.kind} ${quote(other.store.name)}` : undefined;
   const exact: Partial<Record<string, Pick<ChatelaineError, 'problem' | 'next'>>> = {
     'store-missing': {
-      problem: `that ExternalSecret names the ${store}, which doesn’t exist`,
-      next: 'Correct the name and the kind in its `secretStoreRef`, or create the store.',
+      problem: `that ExternalSecret ${other && describeMissingStore(other.store)}`,
+      next: `${missingStoreAdvice}.`,
     },
     'kv-v1': {
       problem: `that ExternalSecret’s ${store} uses KV v1, where a write replaces every key and keeps no old version`,

@@ -13,20 +13,16 @@ import { lastReminder, remindOfOpenWork } from './reminder/reminder.ts';
 
 function reminders({ channel, mounts, signals, ...context }: TaskContext): readonly Loop[] {
   if (channel === undefined) return [];
-  return mounts.map(({ secretSync, ...mount }) =>
+  return mounts.map((mount) =>
     remindOfOpenWork({
       ...context,
       ...channel,
       ...mount,
       role: unlessQuiet(context),
-      secretSync: {
-        externalSecrets: () => secretSync.externalSecrets(),
-        secretContents: (reader, keysAt) => secretSync.secretContents(reader, keysAt),
-        // A reminder that an outage has delayed would otherwise list every sync that is about to recover.
-        async failures(call) {
-          const hasAlert = signals.hasSealAlert?.(mount.vaultName) === true;
-          return (await secretSync.failures(call)).filter(({ bySeal }) => !(hasAlert && bySeal));
-        },
+      // A reminder that an outage has delayed would otherwise list every sync that is about to recover.
+      async readFailures(call) {
+        const hasAlert = signals.hasSealAlert?.(mount.vaultName) === true;
+        return (await mount.readFailures(call)).filter(({ bySeal }) => !(hasAlert && bySeal));
       },
     }),
   );

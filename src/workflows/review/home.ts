@@ -3,8 +3,9 @@
 import type { Call } from '../../core/async/call.ts';
 import type { Action, Card, Link, Text } from '../../core/cards/card.ts';
 import type { Actor } from '../../core/names/names.ts';
+import type { Snapshots } from '../../core/ports/snapshots.ts';
 import type { View } from '../../engine/operation.ts';
-import type { RecordListing } from '../../engine/records/records.ts';
+import type { RecordListing, RecordStore } from '../../engine/records/records.ts';
 import type { ProposalRecord } from '../proposals/proposal.ts';
 import type { ProposalServices } from '../proposals/services.ts';
 
@@ -41,6 +42,8 @@ export type SharedRead<T> = () => Promise<T>;
 
 export interface HomeSource extends View {
   readonly gitops?: ProposalServices | undefined;
+  readonly records: RecordStore;
+  readonly snapshots?: Snapshots | undefined;
   readonly proposals: SharedRead<RecordListing<ProposalRecord>>;
 }
 
@@ -48,4 +51,5 @@ export interface HomeSource extends View {
 export type HomeSection = (
   source: HomeSource,
   actor: Actor,
+  call: Call,
 ) => Promise<{ readonly tasks: readonly Task[]; readonly notes: readonly Text[] }>;

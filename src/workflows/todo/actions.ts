@@ -193,9 +193,14 @@ const longerNames: readonly ((item: WorkItem) => string)[] = [
   (item) => `${item.version === undefined ? '' : `v${item.version} of `}${workSubject(item)}`,
 ];
 
+/** `status` can't show what belongs to no secret, and only a commit repairs it. */
+function hasButton({ next, readers }: WorkItem): boolean {
+  return next !== 'inspect' || readers.length > 0;
+}
+
 /** Returns each item's button. Two buttons only have the same label if they run the same command. */
 export function buttonsOf(items: readonly WorkItem[]): ReadonlyMap<WorkItem, Action> {
-  const buttons = new Map(items.map((item) => [item, nextStepOf(item).action(item)]));
+  const buttons = new Map(items.filter(hasButton).map((item) => [item, nextStepOf(item).action(item)]));
   for (const nameOf of longerNames) {
     const groups = [...Map.groupBy(buttons, ([, { label }]) => label).values()];
     const unclear = groups.filter((same) => new Set(same.map(([, { command }]) => command.line)).size > 1);
@@ -212,7 +217,10 @@ export function nextActions(items: readonly WorkItem[]): readonly Action[] {
   const possible = distinctProblems(items).filter(
     ({ kind, path }) => kind === 'password-not-set' || !held.has(path),
   );
-  return uniqueBy([...buttonsOf(possible.slice(0, maxActions)).values()], (each) => each.command.line);
+  return uniqueBy(
+    [...buttonsOf(possible.filter(hasButton).slice(0, maxActions)).values()],
+    (each) => each.command.line,
+  );
 }
 
 /** Opens the form that asks for the reason. */
@@ -231,10 +239,11 @@ export function mayWorkOn(
   item: WorkItem,
   permission = nextStepOf(item).permission,
 ): boolean {
-  const { path, role, readers, object, target, isOrphaned } = item;
+  const { path, role, readers, object, target } = item;
   if (object !== undefined)
     return permissions.allows(actor, permission, { namespace: namespaceOf(object.target) });
   const scope = role === undefined ? { path: path as VaultPath | undefined } : { role };
-  if (isOrphaned) return permissions.allows(actor, permission, { namespace: namespaceOf(target), ...scope });
+  if (readers.length === 0)
+    return permissions.allows(actor, permission, { namespace: namespaceOf(target), ...scope });
   return readers.some(({ namespace }) => permissions.allows(actor, permission, { namespace, ...scope }));
 }

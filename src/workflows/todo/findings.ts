@@ -191,6 +191,7 @@ export function findPaused(subject: Subject): readonly WorkFinding[] {
 export function findFailingSync({
   failure,
   missingKeys,
+  missingStore,
   loss,
   goneVersion,
 }: Subject): readonly WorkFinding[] {
@@ -198,7 +199,16 @@ export function findFailingSync({
     return [{ occurrence: `${formatObjectName(loss.reader)} v${goneVersion}`, next: 'inspect', loss }];
   if (failure === undefined) return [];
   const { namespace, name, since } = failure;
-  return [{ occurrence: `${namespace}/${name} ${since}`, date: since, next: 'inspect', missingKeys, loss }];
+  const occurrence = `${namespace}/${name} ${since}`;
+  return [{ occurrence, date: since, next: 'inspect', missingKeys, missingStore, loss }];
+}
+
+/** A dismissal ends once a pod is stuck. */
+export function findUnmetNeeds({ unmet }: Subject): readonly WorkFinding[] {
+  if (unmet === undefined) return [];
+  const names = unmet.flatMap(({ reason, secret }) => ('keys' in reason ? reason.keys : secret)).join();
+  const occurrence = unmet.some(({ isStuck }) => isStuck) ? `${names} stuck` : names;
+  return [{ occurrence, next: 'inspect', unmet }];
 }
 
 export function findUnreadableRecords({ facts }: Subject): readonly WorkFinding[] {

@@ -1,7 +1,7 @@
 /** Defines an item of the to-do list, and what a kind of item has to provide. */
 
+import type { UnmetReference } from '../../changes/apps/unmet.ts';
 import type { Loss } from '../../changes/lost/find.ts';
-import type { MissingReference } from '../../changes/references/compare.ts';
 import type { Text } from '../../core/cards/card.ts';
 import type { SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
 import type { StaticRole } from '../../core/ports/vault.ts';
@@ -15,11 +15,13 @@ import type { Refusal } from '../../keys/refusals/refusal.ts';
 import type { KeyState } from '../../keys/state/assess.ts';
 import type { KeyWork } from '../../keys/state/open-work.ts';
 
-/** Something that can need work: a KV path, a static role, or a failing ExternalSecret. */
+/** Something that can need work: a KV path, a static role, a failing ExternalSecret, or a Secret that workloads need. */
 export interface Subject {
   /** A KV path, or a role's credentials path. A failing ExternalSecret has its first path that exists, if any. */
   readonly path: string | undefined;
   readonly mount?: string | undefined;
+  /** The name to show, if it needn't be chosen among the readers. */
+  readonly target?: string;
   readonly role?: StaticRole;
   readonly readers: readonly SyncedSecret[];
   readonly policies: readonly RotationPolicy[];
@@ -35,8 +37,10 @@ export interface Subject {
   readonly loss?: Loss | undefined;
   /** Set instead of `failure` if the ExternalSecret stays Ready although this version, the newest, is gone. */
   readonly goneVersion?: number | undefined;
-  /** The keys that an ExternalSecret's running workloads would lack at their next start. */
-  readonly unmet?: readonly MissingReference[];
+  /** The store that a failing ExternalSecret names, if it doesn't exist. */
+  readonly missingStore?: SyncedSecret['store'] | undefined;
+  /** What the workloads of one Secret lack. */
+  readonly unmet?: readonly UnmetReference[];
   /** Set if a static role has a leaked password. */
   readonly leakedAt?: string | undefined;
   readonly dailyLimit?:
@@ -49,7 +53,7 @@ export interface Subject {
 /** What a kind of item has found. */
 export interface WorkFinding
   extends Pick<KeyWork, 'doubt' | 'isSetInApp' | 'isByHand' | 'isUntested'>,
-    Pick<Subject, 'missingKeys' | 'loss' | 'unmet'> {
+    Pick<Subject, 'missingKeys' | 'missingStore' | 'loss' | 'unmet'> {
   readonly key?: string | undefined;
   /** Set if `key` is the secret of a credential, and the finding also applies to its ID. */
   readonly idKey?: string | undefined;

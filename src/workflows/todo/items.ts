@@ -1,9 +1,9 @@
-/** Derives the to-do list from Vault's metadata and the failing syncs. The list itself is never stored. */
+/** Derives the to-do list from Vault's metadata, the failing syncs and what apps lack. The list itself is never stored. */
 
+import type { UnmetReference } from '../../changes/apps/unmet.ts';
 import { isReadable, type Loss, likelyLossOf } from '../../changes/lost/find.ts';
-import { findMissingReferences, type ReferencePorts } from '../../changes/references/compare.ts';
-import type { KeysAt, SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
-import { runsPods } from '../../core/ports/workloads.ts';
+import { formatObjectName } from '../../core/names/names.ts';
+import type { OtherExternalSecret, SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { PathSurroundings } from '../../keys/answer/read.ts';
 import type { Catalog, CatalogPath } from '../../keys/catalog/catalog.ts';
@@ -46,50 +46,35 @@ const trunkSources = workKinds.flatMap((kind): readonly TodoSource[] => {
 });
 
 export interface FailingSecret {
-  readonly secret: SyncedSecret;
+  /** If its store is missing, nobody knows which mount it reads. */
+  readonly secret: SyncedSecret | OtherExternalSecret;
   readonly failure: SyncFailure;
 }
 
-type Entries = Pick<
-  Catalog,
-  'paths' | 'roles' | 'mount' | 'issuers' | 'loginChecks' | 'rotationsPerDay' | 'vault'
-> &
-  Partial<
-    Pick<Catalog, 'unread'> & Pick<UnrecordedWrites, 'unrecorded'> & Pick<ReferencePorts, 'secretSync'>
-  > &
-  Pick<PathSurroundings, 'workloads'> & { readonly todoSources: readonly TodoSource[] };
-
-/** Lists the items that nobody has dismissed, most urgent first. */
-export function findOpenWork(
-  catalog: Entries,
-  now: number,
-  failing: readonly FailingSecret[] = [],
-): readonly WorkItem[] {
-  return findWork(catalog, now, failing).filter(({ dismissal }) => dismissal === undefined);
+/** All are required, so that no view can have a shorter list than another. */
+interface WorkInputs extends Pick<UnrecordedWrites, 'unrecorded'>, Pick<PathSurroundings, 'workloads'> {
+  readonly catalog: Catalog;
+  readonly failing: readonly FailingSecret[];
+  readonly unmet: readonly UnmetReference[];
+  readonly todoSources: readonly TodoSource[];
 }
 
-/** Like `findOpenWork`, but includes the dismissed items. */
+/** Lists the items, including the dismissed ones, most urgent first. */
 export function findWork(
-  {
-    paths,
-    roles,
-    mount,
-    issuers = [],
-    loginChecks = [],
-    unread,
-    unrecorded,
-    workloads,
-    secretSync,
-    rotationsPerDay,
-    vault,
-    todoSources,
-  }: Entries,
+  { catalog, unrecorded, failing, unmet, workloads, todoSources }: WorkInputs,
   now: number,
-  failing: readonly FailingSecret[],
 ): readonly WorkItem[] {
+  const { paths, roles, mount, issuers = [], loginChecks = [], unread, rotationsPerDay, vault } = catalog;
   const itemsOf = listerOf(todoSources, now);
   const checksByPath = Map.groupBy(loginChecks, ({ path }) => path);
-  const factsByPath = new Map(failing.length === 0 ? [] : paths.map(({ path, facts }) => [path, facts]));
+  const factsByPath = new Map(
+    failing.length + unmet.length === 0 ? [] : paths.map(({ path, facts }) => [path, facts]),
+  );
+  // An item about an ExternalSecret keeps its dismissal in the first path that exists.
+  const itemsAbout = (subject: Omit<Subject, 'path' | 'policies' | 'keyWork'>): readonly WorkItem[] => {
+    const path = subject.readers.flatMap(pathsOf).find((each) => factsByPath.has(each));
+    return itemsOf({ ...subject, path, policies: [], keyWork: [] }, path && factsByPath.get(path)?.metadata);
+  };
   const dailyLimit = rotationsPerDay === undefined ? undefined : { rotationsPerDay, vault, now };
   const ofPaths = paths.flatMap((each) => {
     const setup = {
@@ -97,7 +82,7 @@ export function findWork(
       loginChecks: checksByPath.get(each.path),
     };
     const surroundings = { workloads, issuers: setup.issuers, loginChecks: setup.loginChecks ?? [] };
-    const unrecordedVersions = unrecorded?.flatMap(({ record }) =>
+    const unrecordedVersions = unrecorded.flatMap(({ record }) =>
       record.path === each.path ? record.version : [],
     );
     return itemsOf(
@@ -111,46 +96,31 @@ export function findWork(
       itemsOf({ path, role, readers, leakedAt, policies: policy ? [policy] : [], keyWork: [] }),
     ),
     ...failing.flatMap(({ secret, failure }) => {
-      const path = pathsOf(secret).find((each) => factsByPath.has(each));
+      if (!('reads' in secret))
+        return itemsAbout({
+          target: formatObjectName(secret),
+          readers: [],
+          failure,
+          missingStore: secret.store,
+        });
       const loss = lossAmong(secret, factsByPath, unread);
       const missingKeys = loss
         ? undefined
         : failure.lacksValue && missingKeysAmong(secret, factsByPath, unread);
-      const subject = { path, readers: [secret], policies: [], keyWork: [], failure, missingKeys, loss };
-      return itemsOf(subject, path === undefined ? noEntries : factsByPath.get(path)?.metadata);
+      return itemsAbout({ readers: [secret], failure, missingKeys, loss });
     }),
     ...paths.flatMap((each) => retainedItems(each, itemsOf)),
-    ...unmetItems({ paths, workloads, secretSync }, itemsOf),
+    ...[...Map.groupBy(unmet, ({ workload, secret }) => `${workload.namespace}/${secret}`)].flatMap(
+      ([secret, same]) => {
+        const readers = [...new Set(same.flatMap((each) => each.readers))];
+        return itemsAbout({
+          target: readers[0] ? formatObjectName(readers[0]) : secret,
+          readers,
+          unmet: same,
+        });
+      },
+    ),
   ].toSorted(byUrgency);
-}
-
-/** Lists each ExternalSecret under its first path. A workload without a ready pod has an alert instead, unless it is a CronJob. */
-function unmetItems(
-  { paths, workloads, secretSync }: Pick<Entries, 'paths' | 'workloads' | 'secretSync'>,
-  itemsOf: Lister,
-): readonly WorkItem[] {
-  if (secretSync === undefined) return [];
-  const factsByPath = new Map(paths.map(({ path, facts }) => [path, facts]));
-  const keysAt: KeysAt = (path) => topKeysOf(factsByPath.get(path));
-  return paths.flatMap(({ path, readers, facts }) =>
-    readers
-      .filter((reader) => reader.ready.status === 'True' && pathsOf(reader)[0] === path)
-      .flatMap((reader) => {
-        const unmet = findMissingReferences({ workloads, secretSync }, reader, keysAt).filter(
-          ({ workload }) => workload.ready > 0 || !runsPods(workload.kind),
-        );
-        const subject = { path, readers: [reader], policies: [], keyWork: [], unmet };
-        return unmet.length === 0 ? [] : itemsOf(subject, facts.metadata);
-      }),
-  );
-}
-
-/** The catalog doesn't tell `tls.crt` from a key that is nested in `tls`, so this lists both. */
-function topKeysOf(facts: CatalogPath['facts'] | undefined): readonly string[] | undefined {
-  if (!facts?.keys.length || facts.unsupportedKeys !== undefined) return undefined;
-  return facts.keys.flatMap(({ key }) =>
-    key.split('.').map((_, at, parts) => parts.slice(0, at + 1).join('.')),
-  );
 }
 
 /** The `openBao` provider reads a deleted version as empty. The sync then succeeds, but leaves the Secret as it was. */
@@ -168,10 +138,10 @@ function retainedItems({ path, readers, facts }: CatalogPath, itemsOf: Lister): 
 function lossAmong(
   secret: SyncedSecret,
   factsByPath: ReadonlyMap<string, CatalogPath['facts']>,
-  unread: Entries['unread'],
+  unread: Catalog['unread'],
 ): Loss | undefined {
   const isKnown = (path: string): boolean =>
-    unread?.has(path) === false && factsByPath.get(path)?.keysProblem === undefined;
+    !unread.has(path) && factsByPath.get(path)?.keysProblem === undefined;
   const keysAt = (path: string): Loss['keys'] | undefined => {
     const facts = factsByPath.get(path);
     return isKnown(path) && isReadable(facts?.metadata) ? facts?.keys.map(({ key }) => key) : undefined;
@@ -186,10 +156,9 @@ function lossAmong(
 function missingKeysAmong(
   secret: SyncedSecret,
   factsByPath: ReadonlyMap<string, CatalogPath['facts']>,
-  unread: Entries['unread'],
+  unread: Catalog['unread'],
 ): readonly string[] | undefined {
-  const isKnown = (path: string): boolean =>
-    unread?.has(path) === false && factsByPath.get(path)?.keys.length !== 0;
+  const isKnown = (path: string): boolean => !unread.has(path) && factsByPath.get(path)?.keys.length !== 0;
   if (!pathsOf(secret).every(isKnown)) return undefined;
   return listMissingKeys(secret, (path) => factsByPath.get(path)?.keys.map(({ key }) => key));
 }
@@ -250,7 +219,7 @@ function listerOf(ofFeatures: readonly TodoSource[], now: number): Lister {
 function itemOf(subject: Subject, metadata: StoredEntries, kind: WorkKind, found: WorkFinding): WorkItem {
   const { path, role, readers, failure, facts } = subject;
   const location = facts?.keys.find(({ key }) => key === found.key)?.location;
-  const target = targetOf(subject, found.key);
+  const target = subject.target ?? targetOf(subject, found.key);
   return {
     kind,
     path,

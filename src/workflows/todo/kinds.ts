@@ -3,7 +3,6 @@
 import { describeUnrestarted } from '../../changes/delivery/cards/assumptions.ts';
 import { formatWorkload } from '../../changes/delivery/state.ts';
 import { describeLastCopy } from '../../changes/lost/wording.ts';
-import { missingKeyReason } from '../../changes/references/holders.ts';
 import { reasonsOf } from '../../changes/verdict/inventory-cards.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { sentence, type Text } from '../../core/cards/card.ts';
@@ -11,6 +10,7 @@ import { commandExample } from '../../core/cards/message.ts';
 import { describeExpiryDate } from '../../core/expiry-date.ts';
 import { untilSeenToWork } from '../../core/products/replacement.ts';
 import { listKeys } from '../../core/text.ts';
+import { describeMissingStore, missingStoreAdvice } from '../../engine/permissions/visible-secrets.ts';
 import type { KeyWork } from '../../keys/state/open-work.ts';
 import {
   findFailingSync,
@@ -20,6 +20,7 @@ import {
   findPaused,
   findUndelivered,
   findUndoneKeys,
+  findUnmetNeeds,
   findUnreadableRecords,
   keyWorkOf,
 } from './findings.ts';
@@ -83,15 +84,9 @@ const rows = {
   'key-missing': {
     label: 'key missing',
     isWarning: true,
-    find: ({ unmet }): readonly WorkFinding[] =>
-      unmet ? [{ occurrence: unmet.flatMap(({ keys }) => keys).join(), next: 'inspect', unmet }] : [],
+    find: findUnmetNeeds,
     describe: (_, { unmet = [] }): Text =>
-      reasonsOf(
-        unmet.map(({ workload, ...found }) => ({
-          name: formatWorkload(workload),
-          reason: missingKeyReason(found),
-        })),
-      ).join(' '),
+      reasonsOf(unmet.map(({ workload, reason }) => ({ name: formatWorkload(workload), reason }))).join(' '),
   },
   placeholder: {
     label: 'placeholder',
@@ -263,7 +258,13 @@ function describeExpiry(
 }
 
 /** An outage may have ended since External Secrets reported it. */
-export function describeFailedSync({ failure, missingKeys = [], loss }: LocatedFinding): string {
+export function describeFailedSync({
+  failure,
+  missingKeys = [],
+  missingStore,
+  loss,
+}: LocatedFinding): string {
+  if (missingStore !== undefined) return `it ${describeMissingStore(missingStore)}. ${missingStoreAdvice}`;
   if (loss !== undefined) return `${describeLastCopy(loss)}. Its status shows how to copy it back`;
   if (missingKeys.length > 0) return `Vault has no value for ${listKeys(missingKeys)}`;
   return `${failure?.bySeal ? 'last reported error: ' : ''}${failure?.description}`;

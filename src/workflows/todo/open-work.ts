@@ -2,6 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { formatPlainName } from '../../core/names/locate.ts';
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Context, View } from '../../engine/operation.ts';
 import type { FreezeScope } from '../../engine/permissions/freeze-scope.ts';
 import { pathsOf, type Secret } from '../../engine/permissions/visible-secrets.ts';
@@ -11,7 +12,6 @@ import type { MetadataCache } from '../../keys/catalog/metadata-cache.ts';
 import type { LeakedPathRecord } from '../../keys/records/leaked-objects.ts';
 import { leakedPathsOf } from '../../keys/records/leaked-paths.ts';
 import type { ProposalServices } from '../proposals/services.ts';
-import { secretsAwaitingValues } from '../proposals/stored-proposals.ts';
 import { findOrphanedRoles } from '../rotation/leaks/orphaned-roles.ts';
 import { isObjectInScope } from '../rotation/leaks/scope.ts';
 import { mayWorkOn } from './actions.ts';
@@ -19,7 +19,7 @@ import { markChecksInProgress } from './checks-in-progress.ts';
 import type { WorkItem } from './items.ts';
 import { itemOfObject, readObjectWork } from './leaked-objects.ts';
 import { readOrphanedWork } from './orphaned-leaks.ts';
-import { joinWork, readWork, type WorkList, type WorkSource } from './read.ts';
+import { joinWork, readItems, readUnexpectedFailures, type WorkList, type WorkSource } from './read.ts';
 
 interface WorkContext extends Context, Pick<WorkSource, 'todoSources'> {
   readonly rotations: MetadataCache;
@@ -27,37 +27,40 @@ interface WorkContext extends Context, Pick<WorkSource, 'todoSources'> {
   readonly gitops?: ProposalServices;
 }
 
-export function workSourceOf({
-  todoSources,
-  rotations,
-  secretSync,
-  workloads,
-  gitops,
-  records,
-  clock,
-}: WorkContext): WorkSource {
+export function workSourceOf<Each extends WorkContext>(context: Each): Each & WorkSource {
   return {
-    todoSources,
-    metadataCache: rotations,
-    secretSync,
-    workloads,
-    records,
-    clock,
-    awaitingValues: (call) => secretsAwaitingValues(gitops, call),
+    ...context,
+    metadataCache: context.rotations,
+    readFailures: (call) => readUnexpectedFailures(context.secretSync, context.gitops, call),
   };
 }
 
-/** Reads Vault again. The items carry the name that the user typed, so that their commands cover the same clusters. */
-export async function readWorkOn(context: WorkContext, { target, name }: Secret): Promise<WorkList> {
-  const [{ open, dismissed, catalog }, copies] = await Promise.all([
-    readWork(workSourceOf(context), [target], context.call, { maxAgeMs: 0 }),
+/**
+ * Reads Vault again. The items carry the name that the user typed, so that their commands cover the same clusters.
+ * If no workload uses the Secret, it may be the one that a stuck pod in its namespace was meant to name.
+ */
+export async function readWorkOn(context: WorkContext, { target, name, readers }: Secret): Promise<WorkList> {
+  const others = readers.filter(
+    (each) => formatPlainName(each) === formatPlainName(target) && each.namespace !== target.namespace,
+  );
+  const source = workSourceOf(context);
+  const read = (secret: SyncedSecret): Promise<WorkList> => {
+    const isUnused = context.workloads.workloadsUsing(secret.namespace, secret.targetSecret).length === 0;
+    const scope = { secrets: [secret], includes: () => isUnused };
+    return readItems(source, scope, context.call, { maxAgeMs: 0 });
+  };
+  const [work, copies, ...elsewhere] = await Promise.all([
+    read(target),
     readCopies(context, target),
+    ...others.map(read),
   ]);
-  const named = (item: WorkItem): WorkItem => ({ ...item, target: name });
+  const named = (items: readonly WorkItem[]): readonly WorkItem[] =>
+    items.filter((item) => item.readers.length > 0).map((item) => ({ ...item, target: name }));
   return {
-    open: await markChecksInProgress(context, joinWork([open, copies.open]).map(named)),
-    dismissed: [...dismissed, ...copies.dismissed].map(named),
-    catalog,
+    ...work,
+    open: await markChecksInProgress(context, named(joinWork([work.open, copies.open]))),
+    dismissed: named([...work.dismissed, ...copies.dismissed]),
+    unmet: [work, ...elsewhere].flatMap(({ unmet }) => unmet),
   };
 }
 
@@ -65,7 +68,7 @@ export async function readWorkOn(context: WorkContext, { target, name }: Secret)
 async function readCopies(
   context: WorkContext,
   secret: Secret['target'],
-): Promise<Omit<WorkList, 'catalog'>> {
+): Promise<Pick<WorkList, 'open' | 'dismissed'>> {
   const { records, secretSync, call } = context;
   const own: readonly (string | undefined)[] = pathsOf(secret);
   const isAbout = ({

@@ -1,28 +1,31 @@
 /** Reads the to-do list of one Vault mount. */
 
+import { type AppScope, type AppSurvey, type SurveyContext, surveyApps } from '../../changes/apps/survey.ts';
+import { findUnmet, type UnmetReference } from '../../changes/apps/unmet.ts';
+import type { StuckPorts } from '../../changes/references/stuck.ts';
 import type { Call } from '../../core/async/call.ts';
 import type { Clock } from '../../core/clock.ts';
 import { formatObjectName } from '../../core/names/names.ts';
-import type { SecretSync, SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
-import { uniqueBy } from '../../core/unique-by.ts';
+import type { SecretSync, SyncFailure } from '../../core/ports/secret-sync.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
-import type { PathSurroundings } from '../../keys/answer/read.ts';
-import { type Catalog, gapLines } from '../../keys/catalog/catalog.ts';
+import { type Catalog, gapLines, keysIn } from '../../keys/catalog/catalog.ts';
 import type { MetadataCache } from '../../keys/catalog/metadata-cache.ts';
 import type { Freshness } from '../../keys/catalog/read-cache.ts';
 import { readUnrecordedWrites } from '../../keys/catalog/unrecorded-writes.ts';
+import type { ProposalServices } from '../proposals/services.ts';
+import { secretsAwaitingValues } from '../proposals/stored-proposals.ts';
 import { type FailingSecret, findWork, type TodoSource, type WorkItem } from './items.ts';
 import { readObjectWork } from './leaked-objects.ts';
 import { byUrgency } from './order.ts';
 import { readOrphanedWork } from './orphaned-leaks.ts';
 
-export interface WorkSource {
+export interface WorkSource extends StuckPorts {
   readonly todoSources: readonly TodoSource[];
   readonly metadataCache: MetadataCache;
-  readonly secretSync: Pick<SecretSync, 'failures' | 'secretContents'>;
-  readonly workloads: PathSurroundings['workloads'];
-  /** Names the new secrets that wait for their first value. Their syncs are expected to fail. */
-  readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
+  readonly secretSync: StuckPorts['secretSync'] & Pick<SecretSync, 'otherExternalSecrets'>;
+  readonly workloads: SurveyContext['workloads'];
+  /** See `readUnexpectedFailures`. */
+  readonly readFailures: (call: Call) => Promise<readonly SyncFailure[]>;
   readonly records: RecordStore;
   readonly clock: Clock;
 }
@@ -30,50 +33,60 @@ export interface WorkSource {
 export interface WorkList {
   readonly open: readonly WorkItem[];
   readonly dismissed: readonly WorkItem[];
+  /** What the apps lack, whether or not its item was dismissed. */
+  readonly unmet: readonly UnmetReference[];
   /** Also says which paths couldn't be read. */
   readonly catalog: Catalog;
+  /** What else couldn't be read. */
+  readonly gaps: readonly string[];
 }
 
-/** Lists only the work on `secrets`, which is how callers apply a user's grants. `gaps` add to the catalog's. */
+/** The one reader of what needs attention, for every view. It lists only the work in the survey's scope. */
 export async function readWork(
   source: WorkSource,
-  secrets: readonly SyncedSecret[],
+  survey: AppSurvey,
   call: Call,
   freshness?: Freshness,
-): Promise<WorkList & { readonly gaps: readonly string[] }> {
+): Promise<WorkList> {
   const [catalog, failures] = await Promise.all([
-    source.metadataCache.catalogWithLeaks(secrets, call, freshness),
-    readUnexpectedFailures(source, call),
+    source.metadataCache.catalogWithLeaks(survey.secrets, call, freshness),
+    source.readFailures(call),
   ]);
   const { unrecorded, gaps } = await readUnrecordedWrites(source.records, catalog, call);
-  const all = findWork(
-    {
-      ...catalog,
-      unrecorded,
-      todoSources: source.todoSources,
-      workloads: source.workloads,
-      secretSync: source.secretSync,
-    },
-    source.clock.now(),
-    failingAmong(secrets, failures),
-  );
+  const unmet = findUnmet(source, survey, keysIn(catalog));
+  const { todoSources, workloads } = source;
+  const failing = failingAmong(source, survey, failures);
+  const all = findWork({ catalog, unrecorded, failing, unmet, todoSources, workloads }, source.clock.now());
   const { open = [], dismissed = [] } = Object.groupBy(all, ({ dismissal }) =>
     dismissal ? 'dismissed' : 'open',
   );
-  return { open, dismissed, catalog, gaps };
+  return { open, dismissed, unmet, catalog, gaps };
+}
+
+/** Like `readWork`, for a caller that needs nothing but the items. */
+export async function readItems(
+  source: WorkSource,
+  scope: AppScope,
+  call: Call,
+  freshness?: Freshness,
+): Promise<WorkList> {
+  const survey = await surveyApps({ workloads: source.workloads, call }, scope, 'unready');
+  return readWork(source, survey, call, freshness);
 }
 
 /** Lists all work of a mount. The leaked objects belong to no mount, so the main one (`instance` is unset) has them. */
 export async function readAllWork(
-  source: WorkSource & {
-    readonly secretSync: Pick<SecretSync, 'externalSecrets'>;
-    readonly instance?: string | undefined;
-  },
+  source: WorkSource & { readonly instance?: string | undefined },
   call: Call,
   freshness?: Freshness,
-): Promise<WorkList & { readonly gaps: readonly string[] }> {
+): Promise<WorkList> {
+  // What belongs to no secret belongs to no mount either, so only the main one has it too.
+  const scope = {
+    secrets: source.secretSync.externalSecrets(),
+    includes: () => source.instance === undefined,
+  };
   const [work, objects] = await Promise.all([
-    readWork(source, source.secretSync.externalSecrets(), call, freshness),
+    readItems(source, scope, call, freshness),
     readObjectWork(source.records, () => true, call),
   ]);
   const { metadataCache, secretSync, instance } = source;
@@ -85,30 +98,43 @@ export async function readAllWork(
   };
 }
 
+/** Leaves out the new secrets that wait for their first value, because their syncs are expected to fail. */
 export async function readUnexpectedFailures(
-  { secretSync, awaitingValues }: Pick<WorkSource, 'secretSync' | 'awaitingValues'>,
+  secretSync: Pick<SecretSync, 'failures'>,
+  gitops: ProposalServices | undefined,
   call: Call,
 ): Promise<readonly SyncFailure[]> {
   const failures = await secretSync.failures(call);
-  const expected = failures.length === 0 ? undefined : await awaitingValues?.(call);
+  const expected = failures.length === 0 ? undefined : await secretsAwaitingValues(gitops, call);
   return failures.filter((each) => expected?.has(formatObjectName(each)) !== true);
 }
 
-export function failingAmong(
-  secrets: readonly SyncedSecret[],
+function failingAmong(
+  { secretSync }: WorkSource,
+  { secrets, includes }: AppScope,
   failures: readonly SyncFailure[],
 ): readonly FailingSecret[] {
   if (failures.length === 0) return [];
   const byName = new Map(failures.map((each) => [formatObjectName(each), each]));
-  return secrets.flatMap((secret) => {
+  const withoutStore = secretSync
+    .otherExternalSecrets()
+    .filter((each) => each.reason === 'store-missing' && includes(each));
+  return [...secrets, ...withoutStore].flatMap((secret) => {
     const failure = byName.get(formatObjectName(secret));
     return failure === undefined ? [] : { secret, failure };
   });
 }
 
-/** Merges the lists of several mounts. More than one of them can see the same failing ExternalSecret or role. */
+/** Merges the lists of several mounts. More than one of them can see the same ExternalSecret, workload or role. */
 export function joinWork<Item extends WorkItem>(lists: readonly (readonly Item[])[]): readonly Item[] {
-  const identityOf = (item: Item): unknown =>
-    (item.failure ?? item.role) === undefined ? item : `${item.kind} ${item.target} ${item.key}`;
-  return uniqueBy(lists.flat(), identityOf).toSorted(byUrgency);
+  const identityOf = (item: Item): unknown => {
+    const [unmet] = item.unmet ?? [];
+    if (unmet !== undefined) return `${unmet.workload.namespace}/${unmet.secret}`;
+    return (item.failure ?? item.role) === undefined ? item : `${item.kind} ${item.target} ${item.key}`;
+  };
+  const same = [...Map.groupBy(lists.flat(), identityOf).values()];
+  // Only one mount may know which ExternalSecret was meant.
+  return same
+    .flatMap((each) => each.findLast(({ readers }) => readers.length > 0) ?? each.slice(-1))
+    .toSorted(byUrgency);
 }

@@ -3,7 +3,6 @@
 import type { Log } from '../../core/log.ts';
 import type { Cluster } from '../../core/ports/cluster.ts';
 import type { FleetLayout } from '../../core/ports/fleet.ts';
-import type { SecretSync } from '../../core/ports/secret-sync.ts';
 import type { ReplyTarget, Surface } from '../../core/ports/surface.ts';
 import type { WeeklySchedule } from '../../core/weekly-slot.ts';
 import type { Role } from '../../engine/leader-election.ts';
@@ -12,7 +11,6 @@ import type { WorkSource } from './read.ts';
 
 export interface MountTaskOptions extends WorkSource {
   readonly cluster: Pick<Cluster, 'health'>;
-  readonly secretSync: Pick<SecretSync, 'externalSecrets' | 'failures' | 'secretContents'>;
   readonly freezes: Pick<Freezes, 'readRecent'>;
   readonly fleet: Pick<FleetLayout, 'clusters'>;
   readonly surface: Surface;

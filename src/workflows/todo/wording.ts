@@ -1,5 +1,7 @@
 /** Presents an item of the to-do list as text or as data. */
 
+import { lackedKeys } from '../../changes/apps/unmet.ts';
+import { formatWorkload } from '../../changes/delivery/state.ts';
 import { capitalise, formatMarkup, type Link, mentionActor, type Text } from '../../core/cards/card.ts';
 import { quoted } from '../../core/cards/message.ts';
 import type { ResultEntry } from '../../core/result/schema.ts';
@@ -12,7 +14,9 @@ import { kindsOfWork } from './kinds.ts';
 import { isFutilePolicy } from './obstacles.ts';
 import { findPinnedVersion } from './pinned.ts';
 
-export function workLabel({ kind, isBeingChecked }: WorkItem): string {
+export function workLabel({ kind, isBeingChecked, unmet }: WorkItem): string {
+  if (unmet?.every(({ reason, isStuck }) => isStuck && lackedKeys(reason).length === 0))
+    return 'Secret missing';
   return isBeingChecked ? 'being checked' : kindsOfWork[kind].label;
 }
 
@@ -97,6 +101,12 @@ export function workFacts(item: WorkItem): ResultEntry<'todo'> {
     doubt: item.doubt,
     untested: item.isUntested || undefined,
     needsUndo: item.needsUndo,
+    missing: item.unmet?.map(({ workload, secret, reason, isStuck }) => ({
+      workload: formatWorkload(workload),
+      secret,
+      keys: [...lackedKeys(reason)],
+      stuck: isStuck === true,
+    })),
     blockedBy: item.obstacle?.code,
     pinnedVersion: findPinnedVersion(item),
     uncertain: isUncertain || undefined,

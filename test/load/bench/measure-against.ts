@@ -4,11 +4,12 @@ import { seedHomelab } from '../../../playground/kubernetes/seed.ts';
 import { seedSynthetic, syntheticWorkloads } from '../../../playground/kubernetes/seed-synthetic.ts';
 import { channels, people } from '../../../playground/slack/seed.ts';
 import { stateOf } from '../../../playground/text-client.ts';
+import { homelab } from '../../../playground/vault/seed.ts';
 import type { World } from '../../../playground/world.ts';
 import { buildBundle } from './build-bundle.ts';
 import { commonOptions, withoutSettleTime } from './common-options.ts';
-import { ask, settledMemory } from './measure-cache.ts';
-import { sampleList } from './measure-inventory.ts';
+import { ask, askOften, settledMemory } from './measure-cache.ts';
+import { sampleList, syntheticPaths } from './measure-inventory.ts';
 import { sampleSealAlert } from './measure-seal.ts';
 import { measureUnreadPaths } from './measure-unread-paths.ts';
 import type { Row } from './report.ts';
@@ -30,6 +31,7 @@ const comparisons = [
   { name: 'idle', run: measureIdleCpu, rounds: sampleSize(4, 2), maxRatio: 1.1, isIdle: true },
   { name: 'references', run: measureIdleWorkloads, rounds: sampleSize(5, 1), maxRatio: 1.1, isIdle: true },
   { name: 'paths', run: measureUnreadPaths, rounds: sampleSize(3, 1), maxRatio: 1.1 },
+  { name: 'views', run: measureViews, rounds: sampleSize(4, 1), maxRatio: 1.1 },
   { name: 'pods', run: measureManyPods, rounds: 3, maxRatio: 1.1 },
 ];
 
@@ -140,6 +142,21 @@ async function measureIdleWorkloads(bundle: string, record: AddSample): Promise<
     await pause(sampleSize(120_000, 5_000));
     record(`CPU time while idle with ${what}, ms`, bot.cpuMs() - before);
     record(`resident memory with ${what}, MB`, await settledMemory(bot));
+  });
+}
+
+/** Both commands compare every workload's keys with those of its Secret. */
+async function measureViews(bundle: string, record: AddSample): Promise<void> {
+  const synthetic = [...seedSynthetic(externalSecrets).objects, ...syntheticWorkloads(externalSecrets)];
+  const seed = { objects: [...seedHomelab().objects, ...synthetic] };
+  const options = { ...commonOptions, seed, vaultSeed: [...homelab, ...syntheticPaths(externalSecrets)] };
+  await withBot(bundle, options, async ({ slack }, bot) => {
+    for (const command of ['list', 'todo']) {
+      const what = `${command} with ${externalSecrets} secrets and Deployments`;
+      const times = await askOften(slack, `/secret ${command}`, 15);
+      for (const took of times) record(`warm ${what}, ms`, took);
+      record(`resident memory after ${what}, MB`, await settledMemory(bot));
+    }
   });
 }
 

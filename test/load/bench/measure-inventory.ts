@@ -39,8 +39,9 @@ export async function measureInventory(bundle: string): Promise<readonly Row[]> 
 
 type Sample = Readonly<Record<'cold' | 'warm' | 'reads' | 'values' | 'addedMb' | 'totalMb', number>>;
 
-export async function sampleList(bundle: string, size: number): Promise<Sample> {
-  const secrets = Array.from(
+/** The Vault paths of the first `size` synthetic ExternalSecrets. */
+export function syntheticPaths(size: number): readonly SeedSecret[] {
+  return Array.from(
     { length: size },
     (_, index): SeedSecret => ({
       path: syntheticPath(index),
@@ -49,12 +50,15 @@ export async function sampleList(bundle: string, size: number): Promise<Sample> 
       custom: { 'chatelaine-locations': 'api-key=vault-only', 'chatelaine-every': 'api-key=90d' },
     }),
   );
+}
+
+export async function sampleList(bundle: string, size: number): Promise<Sample> {
   const requests = { reads: 0, values: 0 };
   const port = await freePort();
   const world = await startWorld({
     rateLimits: false,
     seed: { objects: [...seedHomelab().objects, ...seedSynthetic(size).objects] },
-    vaultSeed: [...homelab, ...secrets],
+    vaultSeed: [...homelab, ...syntheticPaths(size)],
     configuration: { web: { port }, alerts: undefined },
     record({ url }) {
       if (/^\/v1\/kv\/\w+\/synthetic\//.test(url)) requests[url.includes('/data/') ? 'values' : 'reads'] += 1;

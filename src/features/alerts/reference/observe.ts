@@ -4,7 +4,7 @@ import { formatWorkload } from '../../../changes/delivery/state.ts';
 import {
   awaitedSecrets,
   findStuckReferences,
-  isWorking,
+  hasSecret,
   mayBeStuck,
   readersIn,
   type StuckPorts,
@@ -112,7 +112,7 @@ async function lookAt(sources: ReferenceSources, workload: UnreadyWorkload, roun
     const pods = isWatched ? await sources.workloads.pods(workload, call) : [];
     const awaited = awaitedSecrets(workload, pods);
     const writers = readersIn(sources, namespace).filter(
-      (each) => awaited.includes(each.targetSecret) && isWorking(each),
+      (each) => awaited.includes(each.targetSecret) && hasSecret(each),
     );
     const keysAt = await readKeyNames(sources, writers, call);
     const found = findOwn(sources, workload, pods, keysAt);
@@ -153,9 +153,9 @@ function findOwn(
 
 function delayOf({ reader, reason }: StuckReference, graceMs: number): number {
   const isExplained = reader !== undefined && reason.code !== 'secret-awaited';
-  if (isExplained && isWorking(reader)) return graceMs;
+  if (isExplained && hasSecret(reader)) return graceMs;
   // A failing ExternalSecret has its own alert, which only explains the Secret that it makes.
-  const hasOwnAlert = reader !== undefined && !isWorking(reader) && reason.code !== 'secret-misnamed';
+  const hasOwnAlert = reader !== undefined && !hasSecret(reader) && reason.code !== 'secret-misnamed';
   return hasOwnAlert ? Number.POSITIVE_INFINITY : Math.max(graceMs, otherMakerMs);
 }
 

@@ -29,6 +29,7 @@ import {
   type Task,
   taskCard,
 } from '../../../workflows/review/home.ts';
+import { appNotes } from '../../../workflows/todo/app-notes.ts';
 import { nothingChecked, showAllWork } from '../../../workflows/todo/cards.ts';
 import type { WorkSource } from '../../../workflows/todo/read.ts';
 import {
@@ -83,7 +84,7 @@ export class HomePages implements Homes {
     // An unavailable cluster gets its own warning card.
     const loaded = readable.filter(({ view }) => view.cluster.health().ready);
     const mounts = loaded.length > 0 ? loaded : readable;
-    const reading = readHomeWork({ ...this.#options, actor }, mounts, this.#options.clock.now(), call);
+    const reading = readHomeWork({ ...this.#options, actor }, mounts, call);
     const [vault = [], ...rest] = await Promise.all(
       [
         this.#losses().then(async (losses) => [
@@ -91,15 +92,14 @@ export class HomePages implements Homes {
           ...(await vaultCards(readable, losses)),
         ]),
         syncCards(actor, mounts),
-        reading.then((): readonly Card[] => []),
-        workloadCards(actor, mounts),
+        reading.then(({ overviews }) => workloadCards(overviews)),
         this.#frozenCards(actor),
       ].map((part) => part.catch(unavailableCards)),
     );
     // An error already has its card.
     const work = await reading.catch(() => undefined);
     const isCalm = [...vault, ...rest.flat()].every(({ state }) => state === 'success');
-    const others = [...(await this.#waitingCards(actor, work, isCalm)), ...rest.flat()];
+    const others = [...(await this.#waitingCards(actor, work, isCalm, call)), ...rest.flat()];
     // Bad news comes first. If Vault is healthy, its card comes after the other status cards.
     const isHealthy = vault.every(({ state }) => state === 'success');
     const now = isHealthy
@@ -109,7 +109,7 @@ export class HomePages implements Homes {
   }
 
   /** Lists the user's tasks, the urgent ones first. `notes` say why the list may be incomplete. */
-  async #tasks(actor: Actor, work: HomeWork | undefined): ReturnType<HomeSection> {
+  async #tasks(actor: Actor, work: HomeWork | undefined, call: Call): ReturnType<HomeSection> {
     const { urgent = [], other = [] } = Object.groupBy(work?.tasks ?? [], ({ isUrgent }) =>
       isUrgent ? 'urgent' : 'other',
     );
@@ -117,7 +117,7 @@ export class HomePages implements Homes {
       ? []
       : ['Couldn’t check every secret for leaked, expiring or overdue values.'];
     const source = { ...this.#options, proposals: this.#proposals };
-    const sections = await Promise.all(this.#options.homeSections.map((read) => read(source, actor)));
+    const sections = await Promise.all(this.#options.homeSections.map((read) => read(source, actor, call)));
     return {
       tasks: [...urgent, ...sections.flatMap(({ tasks }) => tasks), ...other],
       notes: [...gaps, ...sections.flatMap(({ notes }) => notes)],
@@ -125,17 +125,26 @@ export class HomePages implements Homes {
   }
 
   /** `isCalm` means that the rest of the page has only good news. */
-  async #waitingCards(actor: Actor, work: HomeWork | undefined, isCalm: boolean): Promise<readonly Card[]> {
-    const { tasks, notes } = await this.#tasks(actor, work);
-    const closed = closeSurvey({ found: tasks, checked: work?.checked ?? [], gaps: notes });
+  async #waitingCards(
+    actor: Actor,
+    work: HomeWork | undefined,
+    isCalm: boolean,
+    call: Call,
+  ): Promise<readonly Card[]> {
+    const { tasks, notes } = await this.#tasks(actor, work, call);
+    const { checked = [], overviews = [] } = work ?? {};
+    const unseen = overviews.flatMap(({ survey }) => [...survey.unchecked, ...survey.skipped.slice(0, 1)]);
+    const closed = closeSurvey({ found: tasks, checked, gaps: [...notes, ...unseen] });
+    const apps = appNotes(overviews);
     const more = tasks.length - maxTasks;
     const headline = taskHeadline(tasks, isCalm ? closed : undefined);
     const lines = [
       ...(more > 0 ? [`And ${more} more.`] : []),
+      ...apps.lines,
       ...notes,
-      ...(work?.checked.length === 0 ? [nothingChecked] : []),
+      ...(work && checked.length + tasks.length === 0 ? [nothingChecked] : []),
     ];
-    const actions = this.#commandButtons(actor);
+    const actions = [...apps.actions, ...this.#commandButtons(actor)];
     if (tasks.length === 0) return [{ ...headline, lines, actions }];
     return [
       headline,

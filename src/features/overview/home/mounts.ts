@@ -1,5 +1,6 @@
 /** Reads the state of one Vault mount for the home pages, and builds the cards about Vaults and clusters. */
 
+import { LRUCache } from 'lru-cache';
 import type { HealthLimits } from '../../../changes/delivery/observe-pods.ts';
 import { type Call, within } from '../../../core/async/call.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
@@ -7,6 +8,7 @@ import { type Card, capitalise } from '../../../core/cards/card.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { otherVaultName, shownVaultName } from '../../../core/ports/fleet.ts';
+import type { Pod } from '../../../core/ports/pods.ts';
 import type { SyncFailure } from '../../../core/ports/secret-sync.ts';
 import {
   describeSyncImpact,
@@ -16,6 +18,7 @@ import {
 } from '../../../core/ports/sync-health.ts';
 import type { Replica, VaultFault } from '../../../core/ports/vault.ts';
 import { isLoginFault } from '../../../core/ports/vault-health.ts';
+import type { Workloads } from '../../../core/ports/workloads.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import type { View } from '../../../engine/operation.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
@@ -32,8 +35,6 @@ import {
 import { lossTitles } from '../../../workflows/lost-data/cards.ts';
 import type { OpenLoss } from '../../../workflows/lost-data/open-losses.ts';
 import type { ProposalServices } from '../../../workflows/proposals/services.ts';
-import { secretsAwaitingValues } from '../../../workflows/proposals/stored-proposals.ts';
-import { surveyWorkloads, type WorkloadSurvey } from '../../../workflows/review/failing-workloads.ts';
 import type { SharedRead } from '../../../workflows/review/home.ts';
 import { readUnexpectedFailures } from '../../../workflows/todo/read.ts';
 
@@ -52,29 +53,19 @@ export interface HomeMount {
   readonly replicas: SharedRead<readonly Replica[]>;
   readonly fault: SharedRead<VaultFault | undefined>;
   readonly failures: SharedRead<readonly SyncFailure[]>;
-  readonly survey: SharedRead<WorkloadSurvey>;
+  readonly pods: Workloads['pods'];
 }
 
 export function homeMounts(options: HomeMountOptions): readonly HomeMount[] {
-  const { fleet, gitops, clock, settings } = options;
+  const { fleet, gitops, clock } = options;
   return mountViews(fleet).map((view) => ({
     view,
     vaultName: shownVaultName(fleet, view.view.vault),
     rotations: options.metadataCacheOf(view),
     replicas: shareRead(clock, (call) => view.vault.replicas(call)),
     fault: shareRead(clock, (call) => view.vault.fault(call)),
-    survey: shareRead(
-      clock,
-      async (call) =>
-        surveyWorkloads(
-          { workloads: view.workloads, clock, settings, call },
-          view.secretSync.externalSecrets(),
-        ),
-      surveySharedMs,
-    ),
-    failures: shareRead(clock, (call) =>
-      readUnexpectedFailures({ ...view, awaitingValues: () => secretsAwaitingValues(gitops, call) }, call),
-    ),
+    pods: sharePods(clock, view.workloads),
+    failures: shareRead(clock, (call) => readUnexpectedFailures(view.secretSync, gitops, call)),
   }));
 }
 
@@ -173,8 +164,22 @@ export function unavailableClusterCards(mounts: readonly HomeMount[]): readonly 
   }));
 }
 
-/** A survey lists pods, which costs far more than the other reads. */
-const surveySharedMs = 15_000;
+/** A list of pods costs far more than the other reads. */
+const podsSharedMs = 15_000;
+
+function sharePods(clock: Clock, workloads: Workloads): Workloads['pods'] {
+  const reads = new LRUCache<string, SharedRead<readonly Pod[]>>({
+    max: 100,
+    ttl: 4 * podsSharedMs,
+    ttlAutopurge: true,
+  });
+  return (scope) => {
+    const key = JSON.stringify(scope);
+    const read = reads.get(key) ?? shareRead(clock, (call) => workloads.pods(scope, call), podsSharedMs);
+    reads.set(key, read);
+    return read();
+  };
+}
 
 export const homeReadTimeoutMs = 5_000;
 

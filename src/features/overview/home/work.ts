@@ -1,65 +1,61 @@
 /** Reads a user's part of the to-do list for their home page. */
 
+import { type AppScope, surveyApps } from '../../../changes/apps/survey.ts';
 import type { Call } from '../../../core/async/call.ts';
 import type { Card } from '../../../core/cards/card.ts';
-import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import type { SyncedSecret, SyncFailure } from '../../../core/ports/secret-sync.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
-import { readUnrecordedWrites } from '../../../keys/catalog/unrecorded-writes.ts';
 import { describeOutage } from '../../../workflows/health/wording.ts';
 import type { Task } from '../../../workflows/review/home.ts';
 import { buttonsOf, mayWorkOn } from '../../../workflows/todo/actions.ts';
-import { markChecksInProgress } from '../../../workflows/todo/checks-in-progress.ts';
-import { findOpenWork, type WorkItem } from '../../../workflows/todo/items.ts';
+import type { WorkItem } from '../../../workflows/todo/items.ts';
 import { kindsOfWork } from '../../../workflows/todo/kinds.ts';
 import { readVisibleObjectWork } from '../../../workflows/todo/open-work.ts';
+import { type Overview, readOverview } from '../../../workflows/todo/overview.ts';
 import { distinctProblems } from '../../../workflows/todo/problems.ts';
-import { failingAmong, joinWork, type WorkSource } from '../../../workflows/todo/read.ts';
+import { joinWork, type WorkSource } from '../../../workflows/todo/read.ts';
 import { describeWork, renewalLinks } from '../../../workflows/todo/wording.ts';
-import { type HomeMount, homeReadTimeoutMs } from './mounts.ts';
+import { type HomeMount, type HomeMountOptions, homeReadTimeoutMs } from './mounts.ts';
 
 export interface HomeWork {
   readonly tasks: readonly Task[];
   readonly failing: readonly WorkItem[];
+  readonly overviews: readonly Overview[];
   readonly checked: readonly SyncedSecret[];
   readonly isComplete: boolean;
 }
 
 /** A warning is shown to everyone who can see the secret, and any other item only to those who can act on it. */
 export async function readHomeWork(
-  viewer: Parameters<typeof readVisibleObjectWork>[0] & Pick<WorkSource, 'todoSources'>,
+  viewer: Parameters<typeof readVisibleObjectWork>[0] &
+    Pick<WorkSource, 'todoSources'> &
+    Pick<HomeMountOptions, 'clock' | 'settings'>,
   mounts: readonly HomeMount[],
-  now: number,
   call: Call,
 ): Promise<HomeWork> {
-  const { actor, records, todoSources } = viewer;
+  const { actor } = viewer;
   const reading = Promise.all(
-    mounts.map(async ({ view, rotations, replicas, failures }) => {
-      const secrets = secretsIn(view, actor).all();
+    mounts.map(async ({ view, rotations, replicas, failures, pods }) => {
+      const { workloads, permissions } = view;
+      const scope: AppScope = {
+        secrets: secretsIn(view, actor).all(),
+        includes: ({ namespace }) => permissions.allows(actor, 'read', { namespace }),
+      };
+      const [nodes, survey] = await Promise.all([
+        replicas(),
+        surveyApps({ workloads, pods, call }, scope, 'all'),
+      ]);
       // An outage has its own card, which also explains the syncs that fail because of it.
-      const isDown = describeOutage(await replicas()) !== undefined;
-      const catalog = await rotations.catalogWithLeaks(isDown ? [] : secrets, call, {
-        waitMs: homeReadTimeoutMs,
-      });
-      const failing = failingAmong(
-        secrets,
-        (await failures()).filter(({ bySeal }) => !(isDown && bySeal)),
-      );
-      const { unrecorded, gaps } = await readUnrecordedWrites(records, catalog, call);
-      const open = await markChecksInProgress(
-        { records, vault: view.vault, call },
-        findOpenWork(
-          { ...catalog, unrecorded, todoSources, workloads: view.workloads, secretSync: view.secretSync },
-          now,
-          failing,
-        ),
-      );
+      const isOffline = describeOutage(nodes) !== undefined;
+      const readFailures = async (): Promise<readonly SyncFailure[]> =>
+        (await failures()).filter(({ bySeal }) => !(isOffline && bySeal));
+      const context = { ...viewer, ...view, call, metadataCache: rotations, readFailures };
+      const overview = await readOverview(context, survey, { isOffline, waitMs: homeReadTimeoutMs });
+      const { open, catalog, gaps } = overview;
       return {
-        items: open.map((item) => ({
-          ...item,
-          mayAct: mayWorkOn({ permissions: view.permissions, actor }, item),
-        })),
-        secrets,
-        isComplete: isDown ? secrets.length === 0 : catalog.unread.size + gaps.length === 0,
+        overview,
+        items: open.map((item) => ({ ...item, mayAct: mayWorkOn(context, item) })),
+        isComplete: isOffline ? scope.secrets.length === 0 : catalog.unread.size + gaps.length === 0,
       };
     }),
   );
@@ -69,12 +65,13 @@ export async function readHomeWork(
   const buttons = buttonsOf(shown);
   return {
     tasks: shown.map((item) => ({
-      text: describeWork(item, now),
+      text: describeWork(item, viewer.clock.now()),
       ...(item.mayAct && { action: buttons.get(item), link: renewalLinks([item])[0] }),
       isUrgent: kindsOfWork[item.kind].isWarning,
     })),
     failing: all.filter(({ kind }) => kind === 'sync-failing'),
-    checked: lists.flatMap(({ secrets }) => secrets),
+    overviews: lists.map(({ overview }) => overview),
+    checked: lists.flatMap(({ overview }) => overview.survey.secrets),
     isComplete: objects.gaps.length === 0 && lists.every(({ isComplete }) => isComplete),
   };
 }

@@ -46,6 +46,8 @@ export function reminderCard(all: readonly WorkItem[], facts: ReminderFacts): Ca
   const { now, slot, lastSlot, hasGaps, freezeOf } = facts;
   const items = distinctProblems(all)
     .filter((each) => !isLeftToSchedule(each, now))
+    // As in the alert, the channel doesn't learn the name of a missing store.
+    .map((each) => ({ ...each, missingStore: undefined }))
     .toSorted((a, b) => Number(followsUndo(a)) - Number(followsUndo(b)));
   const isWaiting = items.every(
     (each) => followsUndo(each) || (each.kind === 'overdue' && freezeOf(each) !== undefined),

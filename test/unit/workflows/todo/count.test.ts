@@ -29,7 +29,9 @@ async function countFor(minutes: number, ready: boolean, leases = new FakeLeases
     role: () => 'leader',
     instance: 'staging',
     cluster: { health: () => ({ ready }) },
-    secretSync: { externalSecrets: () => [], failures: async () => [] },
+    secretSync: { externalSecrets: () => [] },
+    workloads: { unreadyWorkloads: () => [] },
+    readFailures: async () => [],
     metadataCache: { catalogWithLeaks: catalog },
     records: recordsIn(leases, { clock }),
   } as never);

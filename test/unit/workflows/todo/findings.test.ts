@@ -28,7 +28,7 @@ function open() {
       ]);
       return harness.messages.at(-1)?.at(-1)?.state;
     },
-    buttons: async () => ((await harness.ask('secret todo')).actions ?? []).map(({ label }) => label),
+    buttons: async () => ((await harness.ask('secret todo apps')).actions ?? []).map(({ label }) => label),
   };
 }
 

@@ -327,6 +327,7 @@ test('the daily pass adds the record for an earlier release’s report, and remo
     records,
     secretSync: harness.cluster,
     workloads: harness.cluster,
+    readFailures: async () => [],
     clock: systemClock,
   };
   await onlyReport(harness, 'home/sonarr');

@@ -34,7 +34,7 @@ describe('a user’s home page', () => {
     expect(mine && commandsOf(mine)).toEqual(['secret rotate']);
     expect(vault?.title).toBe('Vault is healthy');
     const [hers] = await pageOf(harness, admin);
-    expect(hers && commandsOf(hers)).toEqual(['secret rotate', 'secret set']);
+    expect(hers && commandsOf(hers)).toEqual(['secret sync media/jellyfin', 'secret rotate', 'secret set']);
     await expect(pageOf(harness, stranger)).rejects.toMatchObject({ code: 'not-permitted' });
   });
 

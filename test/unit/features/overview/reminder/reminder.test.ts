@@ -51,6 +51,7 @@ function openWeek(custom: Record<string, string> = { 'chatelaine-every': '*=30d'
       cluster,
       secretSync: cluster,
       workloads: cluster,
+      readFailures: (call) => cluster.failures(call),
       freezes: { readRecent: async () => frozen },
       fleet: { clusters: [] },
       records: recordsIn(abortable(leases), { clock }),

@@ -1,0 +1,42 @@
+/** Finds the workloads of many secrets that still have an older value, by the rule that `status` applies to one. */
+
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
+import type { Catalog } from '../../keys/catalog/catalog.ts';
+import type { ObservedConsumer } from '../delivery/observe-pods.ts';
+import {
+  type NewestValue,
+  newestDynamicCredentials,
+  newestPassword,
+  newestVersion,
+} from '../holders/newest-value.ts';
+import { isOutdated } from '../holders/workload-values.ts';
+import { withReading } from '../reading/reading.ts';
+import type { ReadingContext } from '../reading/servers.ts';
+
+/**
+ * Leaves out a version that the bot wrote and hasn't verified, which is a to-do item, and a pair of database users,
+ * whose active one the catalog doesn't know.
+ */
+export async function findOutdated(
+  context: ReadingContext,
+  consumers: readonly ObservedConsumer[],
+  { paths, roles }: Pick<Catalog, 'paths' | 'roles'>,
+): Promise<readonly Consumer[]> {
+  const used = new Set(consumers.map(({ reader }) => reader));
+  const isUsed = ({ readers }: { readonly readers: readonly SyncedSecret[] }): boolean =>
+    readers.some((each) => used.has(each));
+  const versions = paths
+    .filter(isUsed)
+    .map(({ path, facts: { metadata } }) => ({ ...newestVersion(path, metadata), metadata }))
+    .filter(({ unverified }) => unverified === undefined);
+  const passwords = roles.filter(isUsed).map(({ role, status }) => newestPassword(role, status));
+  const newestOf = (reader: SyncedSecret): readonly NewestValue[] => [
+    ...versions,
+    ...(reader.userPair ? [] : passwords),
+    ...(reader.dynamicRoles ? [newestDynamicCredentials(reader)] : []),
+  ];
+  return (await withReading(context, versions, consumers)).filter((each) =>
+    isOutdated(each, newestOf(each.reader)),
+  );
+}

@@ -1,0 +1,91 @@
+/** Finds the keys and Secrets that workloads ask for and don't get, from their specs and their pods. It does no I/O. */
+
+import { formatObjectName, type ObjectName, type ResourceName } from '../../core/names/names.ts';
+import type { KeysAt, SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type { UnreadyWorkload } from '../../core/ports/workloads.ts';
+import { formatWorkload } from '../delivery/state.ts';
+import { findMissingReferences } from '../references/compare.ts';
+import { missingKeyReason } from '../references/holders.ts';
+import { findStuckReferences, hasSecret, type StuckPorts, type StuckReason } from '../references/stuck.ts';
+import { type AppSurvey, podsOf } from './survey.ts';
+
+export interface UnmetReference {
+  /** The ExternalSecret stands in for the unknown users of a Secret that gets no value. */
+  readonly workload: ObjectName & { readonly kind: string };
+  /** The Secret that it names. */
+  readonly secret: string;
+  /** The surveyed secrets that this concerns. Empty if none makes that Secret, has a similar name, or serves the workload. */
+  readonly readers: readonly SyncedSecret[];
+  readonly reason: StuckReason | { readonly code: 'template-ignores-values' };
+  /** Set if a pod is waiting already. Otherwise the next one will. */
+  readonly isStuck?: true;
+}
+
+/** Leaves out the Secret of an ExternalSecret that isn't Ready, because that has a cause of its own. */
+export function findUnmet(ports: StuckPorts, survey: AppSurvey, keysAt: KeysAt): readonly UnmetReference[] {
+  const stuck = survey.unready.flatMap((workload) => findStuck(ports, survey, workload, keysAt));
+  const fromSpecs = survey.consumers.flatMap(({ workload, reader }) => {
+    if (reader.ready.status !== 'True') return [];
+    const one = { secretSync: ports.secretSync, workloads: { workloadsUsing: () => [workload] } };
+    return findMissingReferences(one, reader, keysAt).map((found) => ({
+      workload,
+      secret: reader.targetSecret,
+      readers: [reader],
+      reason: missingKeyReason(found),
+    }));
+  });
+  // The specs name every missing key, and a pod only the first one.
+  const same = Map.groupBy<string, UnmetReference>([...fromSpecs, ...stuck], identify).values();
+  return [
+    ...[...same].map((each) => each.reduce((first, other) => ({ ...other, ...first }))),
+    ...survey.secrets
+      .flatMap((reader) => findIgnored(ports, reader, keysAt))
+      .filter(({ readers }) => !fromSpecs.some((each) => each.readers[0] === readers[0])),
+  ];
+}
+
+function findIgnored(
+  { secretSync }: StuckPorts,
+  reader: SyncedSecret,
+  keysAt: KeysAt,
+): readonly UnmetReference[] {
+  const { namespace, name, targetSecret: secret, template, merges, ready } = reader;
+  const mayIgnore = template === undefined ? merges : template.takes.length === 0;
+  if (!mayIgnore || ready.status !== 'True') return [];
+  if (!secretSync.secretContents(reader, keysAt).ignoresValues) return [];
+  const workload = { kind: 'ExternalSecret', namespace, name };
+  return [{ workload, secret, readers: [reader], reason: { code: 'template-ignores-values' } }];
+}
+
+/** Empty if it is about the whole Secret. */
+export function lackedKeys(reason: UnmetReference['reason']): readonly string[] {
+  if (reason.code === 'key-not-delivered') return reason.keys;
+  return reason.code === 'secret-awaited' && reason.key !== undefined ? [reason.key] : [];
+}
+
+function identify({ workload, secret, reason }: UnmetReference): string {
+  return [formatWorkload(workload), secret, 'cause' in reason ? reason.cause : reason.code].join(' ');
+}
+
+function findStuck(
+  ports: StuckPorts,
+  survey: AppSurvey,
+  workload: UnreadyWorkload,
+  keysAt: KeysAt,
+): readonly UnmetReference[] {
+  const found = findStuckReferences(ports, workload, podsOf(survey, workload) ?? [], keysAt);
+  return found.flatMap(({ secret, reader, reason }): UnmetReference | readonly [] => {
+    const isMade = reader?.targetSecret === secret;
+    if (isMade && !hasSecret(reader)) return [];
+    const own = survey.secrets.filter(
+      (each) => reader && formatObjectName(each) === formatObjectName(reader),
+    );
+    const served = survey.consumers
+      .filter((each) => !isMade && formatWorkload(each.workload) === formatWorkload(workload))
+      .map((each) => each.reader);
+    const readers = [...own, ...served];
+    const name = { namespace: workload.namespace, name: secret as ResourceName };
+    const isIncluded = readers.length > 0 || (reader === undefined && survey.includes(name));
+    return isIncluded ? { workload, secret, readers, reason, isStuck: true } : [];
+  });
+}

@@ -1,0 +1,16 @@
+/** Tells the home pages about missing snapshots. They work out the cause of every other alert themselves. */
+
+import { isRecoverable } from '../../../core/async/interruption.ts';
+import type { HomeSection } from '../../../workflows/review/home.ts';
+import { snapshotRecord } from './incidents.ts';
+
+export const snapshotNotes: HomeSection = async ({ records, snapshots }, _actor, call) => {
+  try {
+    const stored = snapshots && (await records.of(snapshotRecord).get(call));
+    const isOpen = stored?.record?.incidents.some(({ endedAt }) => endedAt === undefined);
+    return { tasks: [], notes: isOpen ? ['An alert about missing Vault snapshots is open.'] : [] };
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return { tasks: [], notes: [`Couldn’t check for missing snapshots: ${error.problem}.`] };
+  }
+};

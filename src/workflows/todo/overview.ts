@@ -1,0 +1,83 @@
+/** Reads what `list`, `todo` and Home show about many secrets: their to-do items, and the apps that crash or are outdated. */
+
+import { findOutdated } from '../../changes/apps/outdated.ts';
+import { type AppSurvey, observedIn } from '../../changes/apps/survey.ts';
+import { findHealthProblem, type HealthLimits } from '../../changes/delivery/observe-pods.ts';
+import type { ReadingContext } from '../../changes/reading/servers.ts';
+import type { Clock } from '../../core/clock.ts';
+import { type FailureReason, isFailure } from '../../core/reasons/pods.ts';
+import type { Context } from '../../engine/operation.ts';
+import { type Consumer, pathsOf } from '../../engine/permissions/visible-secrets.ts';
+import type { Freshness } from '../../keys/catalog/read-cache.ts';
+import { markChecksInProgress } from './checks-in-progress.ts';
+import type { WorkKind } from './kinds.ts';
+import { readWork, type WorkList, type WorkSource } from './read.ts';
+
+export interface FailingApp extends Consumer {
+  readonly reason: FailureReason;
+}
+
+export interface Overview extends WorkList {
+  readonly survey: AppSurvey;
+  readonly failing: readonly FailingApp[];
+  /** The change may concern a key that nobody uses, so these are no items, and change no colour. */
+  readonly outdated: readonly (Consumer & { readonly maySync: boolean })[];
+}
+
+type OverviewContext = WorkSource &
+  ReadingContext &
+  Pick<Context, 'actor' | 'permissions'> & { readonly settings: HealthLimits };
+
+/** A sync doesn't help while one of these is open, or the item already asks for it. */
+const explainsOldValue: readonly WorkKind[] = [
+  'undelivered',
+  'sync-failing',
+  'key-missing',
+  'key-removed',
+  'password-not-set',
+];
+
+export async function readOverview(
+  context: OverviewContext,
+  survey: AppSurvey,
+  freshness?: Freshness,
+): Promise<Overview> {
+  const work = await readWork(context, survey, context.call, freshness);
+  const failing = findFailing(context, survey);
+  const explained = new Set([
+    ...work.open.filter(({ kind }) => explainsOldValue.includes(kind)).flatMap(({ readers }) => readers),
+    ...failing.map(({ workload }) => workload),
+  ]);
+  const candidates = observedIn(survey).filter(
+    ({ reader, workload }) => !explained.has(reader) && !explained.has(workload),
+  );
+  const [open, outdated] = await Promise.all([
+    markChecksInProgress(context, work.open),
+    findOutdated(context, candidates, work.catalog),
+  ]);
+  return {
+    ...work,
+    open,
+    survey,
+    failing,
+    outdated: outdated.map((each) => ({ ...each, maySync: maySync(context, each) })),
+  };
+}
+
+export function findFailing(
+  { clock, settings }: { readonly clock: Clock; readonly settings: HealthLimits },
+  survey: AppSurvey,
+): readonly FailingApp[] {
+  return observedIn(survey).flatMap(({ pods, ...consumer }) => {
+    const reason = findHealthProblem(pods, clock, settings);
+    return isFailure(reason) ? { ...consumer, reason } : [];
+  });
+}
+
+function maySync({ permissions, actor }: OverviewContext, { reader }: Consumer): boolean {
+  const { namespace, unsyncable, generated } = reader;
+  const isPermitted = [undefined, ...pathsOf(reader)].every((path) =>
+    permissions.allows(actor, 'sync', { namespace, path }),
+  );
+  return isPermitted && unsyncable === undefined && generated === undefined;
+}

@@ -1,0 +1,154 @@
+/** `status`, `list`, `todo`, Home and the gate agree about an app. The generated homelabs vary its manifests. */
+
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { grants } from '../../../playground/configuration.ts';
+import { people } from '../../../playground/slack/seed.ts';
+import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
+import { ask, buttonsOf, formText, pressAndSee } from './ask.ts';
+
+let world: BotWorld;
+
+const store = {
+  apiVersion: 'external-secrets.io/v1',
+  kind: 'ClusterSecretStore',
+  metadata: { name: 'vault' },
+  spec: { provider: { vault: { server: 'http://vault.security.svc:8200', path: 'kv', version: 'v2' } } },
+};
+
+beforeAll(async () => {
+  const configuration = { grants: grants.map((each) => ({ ...each, paths: ['**'] })) };
+  world = await startBotWorld({ deployer: 'none', seed: { objects: [store] }, vaultSeed: [], configuration });
+});
+
+afterAll(() => world.close());
+
+const soon = { timeout: 45_000, interval: 500 };
+
+function putSecret(namespace: string, spec = {}, annotations = {}): void {
+  world.kubernetes.put({
+    apiVersion: 'external-secrets.io/v1',
+    kind: 'ExternalSecret',
+    metadata: { name: 'shop', namespace, annotations },
+    spec: {
+      secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
+      dataFrom: [{ extract: { key: `${namespace}/shop` } }],
+      ...spec,
+    },
+  });
+}
+
+function putWorkload(namespace: string, keys: readonly string[], secret = 'shop'): void {
+  const labels = { app: 'shop' };
+  const env = keys.map((key) => ({ name: key, valueFrom: { secretKeyRef: { name: secret, key } } }));
+  const containers = [{ name: 'app', image: 'registry.example/shop:1', env }];
+  world.kubernetes.put({
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'shop', namespace },
+    spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } },
+  });
+}
+
+async function write(namespace: string, data: Record<string, string>): Promise<void> {
+  world.vault.write(`${namespace}/shop`, data, 'ada');
+  const [key, value] = Object.entries(data)[0];
+  putSecret(namespace, {}, { 'force-sync': value });
+  await expect.poll(() => world.kubernetes.secretValue(namespace, 'shop', key), soon).toBe(value);
+}
+
+async function deploy(namespace: string): Promise<void> {
+  await write(namespace, { SESSION_SECRET: 'first' });
+  putWorkload(namespace, ['SESSION_SECRET']);
+  await expect.poll(() => world.kubernetes.valuesOf(`${namespace}/shop`), soon).toContain('first');
+}
+
+const textOf = (line: string, as?: string) => async () => (await ask(world, `/secret ${line}`, { as })).text;
+
+async function homeOf(person: string): Promise<string> {
+  const before = world.slack.home(person);
+  world.slack.openHome(person);
+  const view = await world.slack.until(() => world.slack.home(person) ?? before, 'Home');
+  return formText(world, view).split('Latest changes')[0];
+}
+
+async function expectEveryView(namespace: string, words: string): Promise<void> {
+  for (const line of [`status ${namespace}/shop`, `list ${namespace}`, `todo ${namespace}`])
+    await expect.poll(textOf(line), soon).toContain(words);
+  await expect.poll(() => homeOf(people.admin), soon).toContain(words);
+}
+
+async function remove(namespace: string): Promise<void> {
+  world.kubernetes.remove('Deployment', namespace, 'shop');
+  world.kubernetes.remove('ExternalSecret', namespace, 'shop');
+  await expect.poll(textOf(`list ${namespace}`), soon).toContain('No secrets');
+}
+
+test('a key that a write dropped is in every view, and a dismissal ends when a pod is stuck', async () => {
+  await deploy('dropped');
+  await write('dropped', { OTHER: 'second' });
+  await expectEveryView('dropped', 'Deployment dropped/shop needs SESSION_SECRET');
+  await ask(world, '/secret dismiss dropped/shop --kind key-missing --reason later');
+  expect(await textOf('todo dropped')()).toContain('No open items');
+  for (const { metadata } of world.kubernetes.objects('Pod', 'dropped'))
+    world.kubernetes.remove('Pod', 'dropped', metadata.name);
+  await expect.poll(textOf('todo dropped'), soon).toContain('Deployment dropped/shop needs SESSION_SECRET');
+  await remove('dropped');
+});
+
+test('a Secret that nothing makes is in every view, for those who may see its namespace', async () => {
+  await write('absent', { SESSION_SECRET: 'first' });
+  putWorkload('absent', ['SESSION_SECRET'], 'credentials');
+  const words = 'Deployment absent/shop is waiting for Secret credentials';
+  await expectEveryView('absent', words);
+  expect(await textOf('status absent/credentials')()).toContain(words);
+  expect(await textOf('list absent --failing')()).toContain(words);
+  expect(buttonsOf((await ask(world, '/secret todo absent')).entry)).toEqual([]);
+  expect(await textOf('todo', people.requester)()).not.toContain('absent');
+  expect(await homeOf(people.requester)).not.toContain('absent');
+  await remove('absent');
+});
+
+test('a wrong store is in every view, for those who may see its namespace', async () => {
+  await deploy('store');
+  putSecret('store', { secretStoreRef: { kind: 'ClusterSecretStore', name: 'valut' } });
+  await expectEveryView('store', 'names the ClusterSecretStore “valut”, which doesn’t exist');
+  expect(await textOf('todo other')()).not.toContain('valut');
+  expect(await textOf('todo', people.requester)()).not.toContain('valut');
+  expect(await homeOf(people.requester)).not.toContain('valut');
+  await remove('store');
+});
+
+test('a value that was changed in Vault gets a line and a sync, but no item', async () => {
+  await deploy('typed');
+  await expect.poll(textOf('status typed/shop'), soon).toContain('every app has');
+  expect(await textOf('todo typed')()).not.toContain('older value');
+  await write('typed', { SESSION_SECRET: 'second' });
+  await expectEveryView('typed', 'Deployment typed/shop is still using an older value');
+  expect((await ask(world, '/secret list typed')).state).toBe('info');
+  const viewed = await ask(world, '/secret todo typed', { as: people.viewer });
+  expect(buttonsOf(viewed.entry)).toEqual([]);
+  const todo = await ask(world, '/secret todo typed');
+  expect(todo.text).toContain('No open items');
+  expect((await pressAndSee(world, todo.entry, 'Sync typed/shop')).state).toBe('success');
+  expect(await textOf('todo typed')()).not.toContain('older value');
+  await remove('typed');
+});
+
+test('a crash is counted, but is no item', async () => {
+  world.kubernetes.setBehavior('crash/shop', { crashes: 'always' });
+  await write('crash', { SESSION_SECRET: 'first' });
+  putWorkload('crash', ['SESSION_SECRET']);
+  await expect.poll(textOf('todo crash'), soon).toContain('Deployment crash/shop is failing');
+  expect(await textOf('todo crash')()).toContain('No open items');
+  await remove('crash');
+});
+
+test('the gate asks about a key that an extracted path lacks, but not if the write supplies it', async () => {
+  await deploy('gate');
+  putWorkload('gate', ['SESSION_SECRET', 'STRIPE_API_KEY']);
+  await expect.poll(textOf('todo gate'), soon).toContain('needs STRIPE_API_KEY');
+  const question = await textOf('rotate gate/shop SESSION_SECRET --location vault-only')();
+  expect(question).toContain('Deployment gate/shop needs STRIPE_API_KEY');
+  expect(world.vault.read('gate/shop').data['SESSION_SECRET']).toBe('first');
+  expect(await textOf('set gate/shop STRIPE_API_KEY --dry-run')()).not.toContain('needs STRIPE_API_KEY from');
+});

@@ -40,6 +40,9 @@ export function otherNamespaceOf(namespace: string): string {
   return `${namespace}-other`;
 }
 
+/** The apps that read several paths share this one. */
+const defaultsOf = (namespace: string): string => `${namespace}/defaults`;
+
 const rewrites: Partial<Record<App['reads'], { source: string; target: string }>> = {
   'rewrite with a prefix': { source: '(.*)', target: 'APP_$1' },
   'rewrite with a pattern': { source: '_SECRET$', target: '_KEY' },
@@ -79,7 +82,7 @@ export function secretOf(namespace: string, app: App): AppSecret {
     },
     ...readsOf(namespace, app, stored, names.at(-1) ?? ''),
   });
-  const [path, defaults] = [pathOf(namespace, app), `${namespace}/defaults/${name}`];
+  const [path, defaults] = [pathOf(namespace, app), defaultsOf(namespace)];
   const login = `${namespace}-${name}`;
   return {
     keys,
@@ -125,7 +128,7 @@ function readsOf(namespace: string, app: App, stored: readonly string[], lastNam
   return {
     ...(data.length > 0 && { data }),
     dataFrom: [
-      ...(reads === 'several paths' ? [{ extract: { key: `${namespace}/defaults/${name}` } }] : []),
+      ...(reads === 'several paths' ? [{ extract: { key: defaultsOf(namespace) } }] : []),
       { ...source, ...(rewrite.length > 0 && { rewrite }) },
       ...(reads === 'second store' ? [login] : []),
     ],

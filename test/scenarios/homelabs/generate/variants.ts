@@ -87,6 +87,8 @@ export const variants = {
   key: { SESSION_SECRET: 1, WEBHOOK_SECRET: 1 },
   /** The app crashes on a bad value. */
   newValue: { good: 9, bad: 1 },
+  /** The answer if the bot asks about a mounted file. No app really reads its files again. */
+  files: { 'read once': 3, 'read again': 1 },
 } as const;
 
 export type Part = keyof typeof variants;
@@ -129,7 +131,7 @@ export function normalize(app: App): App {
     ...app,
     mistake,
     ...(mistake === 'none' && { timing: simplest.timing }),
-    ...(app.action === 'none' && { key: simplest.key, newValue: simplest.newValue }),
+    ...(app.action === 'none' && { key: simplest.key, newValue: simplest.newValue, files: simplest.files }),
     ...((!serves(app) || cannotScale) && { event: simplest.event }),
     ...(!serves(app) && { newValue: simplest.newValue }),
   };
@@ -139,4 +141,14 @@ export function normalize(app: App): App {
 export function describeApp(app: App): string {
   const unusual = parts.filter((part) => app[part] !== simplest[part]);
   return `${app.name} (${unusual.map((part) => `${part}: ${app[part]}`).join(', ')})`;
+}
+
+/** The reverse of `describeApp`. Throws for an unknown part or variant. */
+export function parseApp(text: string): App {
+  const [, name = '', list = ''] = /^\s*(\w+) \((.*)\)\s*$/.exec(text) ?? [];
+  if (name === '') throw new Error(`“${text}” isn't like “radarr (reads: extract, mistake: new key)”`);
+  const chosen = list === '' ? [] : list.split(', ').map((each) => each.split(': '));
+  for (const [part = '', variant = ''] of chosen)
+    if (!(variant in (variants[part as Part] ?? {}))) throw new Error(`there is no “${part}: ${variant}”`);
+  return normalize({ ...simplest, name, ...Object.fromEntries(chosen) });
 }

@@ -1,0 +1,76 @@
+/** Where the bot can't know, so that the judge accepts silence. The manual has the same sentences. */
+
+import type { App } from '../generate/variants.ts';
+import type { Lack, StaleContainer, Truth } from './truth.ts';
+
+/** Something that the judge would expect the bot to know. */
+export interface Fact {
+  readonly app: App;
+  readonly truth: Truth;
+  readonly lack?: Lack;
+  readonly stale?: StaleContainer;
+  /** A key whose value a template leaves out. */
+  readonly omitted?: string;
+}
+
+interface BlindSpot {
+  readonly sentence: string;
+  readonly hides: (fact: Fact) => boolean;
+}
+
+const isNotGenerated = (): boolean => false;
+
+/** Whether only the Secret itself shows which keys it has. */
+function hasUnnamedKeys({ policy, reads, template }: App): boolean {
+  const passesKeysOn = template === 'none' || template === 'merge policy';
+  return (
+    policy === 'Merge' ||
+    policy === 'Orphan' ||
+    (passesKeysOn && (reads === 'find' || reads === 'second store'))
+  );
+}
+
+export const blindSpots: readonly BlindSpot[] = [
+  {
+    sentence: 'Other clusters, anything outside Kubernetes, and apps that call the APIs themselves',
+    hides: isNotGenerated,
+  },
+  {
+    sentence: 'A namespace without an ExternalSecret',
+    hides: ({ truth }) => truth.targets.length === 0,
+  },
+  {
+    sentence: "A Secret that no ExternalSecret makes, until a container's status names it",
+    hides: ({ lack, truth }) => lack?.isStuck === false && !truth.targets.includes(lack.secret),
+  },
+  {
+    sentence: 'Keys from `find`, another store or another writer, likewise',
+    hides: ({ lack, app }) => lack?.isStuck === false && lack.key !== undefined && hasUnnamedKeys(app),
+  },
+  {
+    sentence: 'Whether a template should use an extracted key',
+    hides: ({ omitted, app }) => omitted !== undefined && app.reads !== 'data',
+  },
+  {
+    sentence: 'Whether an app rereads a file, keeps a copy, or can use the value',
+    hides: ({ stale, app }) => stale?.isUpdated === true && app.files === 'read again',
+  },
+  {
+    sentence: "A CronJob's pods, and failures after the watch",
+    hides: ({ stale, app }) => stale !== undefined && app.workload === 'CronJob',
+  },
+  {
+    sentence:
+      'Helm values, Flux substitution, ClusterGenerators, the `webhook` provider, and Vault Agents in unsupported workloads',
+    hides: isNotGenerated,
+  },
+  {
+    sentence: 'Reflector or kubernetes-replicator annotations that are only on the Secret',
+    hides: isNotGenerated,
+  },
+  { sentence: 'A node whose clock is wrong', hides: isNotGenerated },
+];
+
+export function canKnow(fact: Fact): boolean {
+  return !blindSpots.some(({ hides }) => hides(fact));
+}

@@ -1,0 +1,101 @@
+/** Rules C to F, which judge an action, and the advice that a user gets. */
+
+import { secretNameOf } from '../generate/secret.ts';
+import type { Message } from '../run/chat.ts';
+import type { Story } from '../run/play.ts';
+import { canKnow } from './blind-spots.ts';
+import { isAlarming, linesAbout, linesOf, namesSecret } from './text.ts';
+import { isHealthy } from './views.ts';
+
+function found(faults: Readonly<Record<string, boolean>>): readonly string[] {
+  return Object.keys(faults).filter((fault) => faults[fault]);
+}
+
+/** No button is refused, no advice names another app's Secret, and an undo is only advised if it would help. */
+export function ruleC(story: Story): readonly string[] {
+  const { homelab, app, first, last = first, action, ending, presses } = story;
+  const { namespace, apps } = homelab;
+  const about = (message: Message): readonly string[] => linesAbout(message, namespace, app.name);
+  const advice = [first, last].flatMap(({ alerts, todo, status }) => [
+    ...[...alerts, todo]
+      .flatMap(about)
+      .filter((line) => line.indexOf(`${namespace}/`) === line.indexOf(`${namespace}/${app.name}`)),
+    ...linesOf(status),
+  ]);
+  // A Secret that its own workload doesn't name may be the one that was meant.
+  const others = apps.filter((each) => each !== app && each.mistake === 'none').map(secretNameOf);
+  const results = [...(action ? [action.result] : []), ...ending];
+  const advisesUndo = [...results.flatMap(linesOf), ...about(last.todo)].some((line) =>
+    line.includes('secret undo'),
+  );
+  const isLost = (line: string): boolean => /\blost\b/.test(line);
+  const statusLines = linesOf(first.status);
+  return found({
+    'a button is refused': presses.some(isRefusal),
+    'advice names another app’s Secret': advice.some((line) =>
+      others.some((name) => namesSecret(line, name)),
+    ),
+    'an undo is advised for a good value': advisesUndo && app.newValue === 'good',
+    'a mistyped path is called lost, without the right one':
+      app.mistake === 'path typo' &&
+      statusLines.some(isLost) &&
+      !statusLines.some((line) => line.includes(`kv/${namespace}/${app.name}`)),
+  });
+}
+
+function isRefusal({ text, state }: Message): boolean {
+  return state !== 'success' && (/^\W*Can’t /.test(text) || text.includes('Nothing was changed'));
+}
+
+/** Changing a healthy app's key is green, and asks nothing about the manifests, except about a mounted file. */
+export function ruleD({ app, first, last, action, ending }: Story): readonly string[] {
+  if (action === undefined || app.newValue === 'bad' || !isHealthy(app, first.truth)) return [];
+  const { questions, result } = action;
+  const isGreen = result.state === 'success';
+  return found({
+    [`${app.action} isn't green`]: !isGreen,
+    [`${app.action} asks about the manifests`]: questions.some(isAlarming),
+    'a green result is taken back, although the app is healthy':
+      isGreen && ending.some(isAlarming) && last !== undefined && isHealthy(app, last.truth),
+  });
+}
+
+/** After a green result, no running container has the old value, and each that had it can start with the new one. */
+export function ruleE({ app, first, last, action, ending }: Story): readonly string[] {
+  if (action?.result.state !== 'success') return [];
+  const { truth } = action;
+  const own = {
+    workload: app.name,
+    secret: secretNameOf(app),
+    key: undefined,
+    by: 'variable',
+    isStuck: false,
+  } as const;
+  const lacks = truth.lacks.length > 0 ? truth.lacks : [own];
+  if (!lacks.some((lack) => canKnow({ app, truth, lack }))) return [];
+  const hadValue = first.truth.isServing && !first.truth.undelivered.includes(app.key);
+  return found({
+    [`${app.action} is green, and a container has the old value`]: truth.stale.some(
+      (stale) => stale.isRunning && stale.keys.includes(app.key) && canKnow({ app, truth, stale }),
+    ),
+    [`${app.action} is green, and a pod couldn't start`]: hadValue && truth.lacks.length > 0,
+    [`${app.action} is green, and the value doesn't arrive`]:
+      truth.undelivered.includes(app.key) && canKnow({ app, truth, omitted: app.key }),
+    'the app is down, and its result stays green without a word':
+      app.newValue === 'bad' &&
+      last?.truth.isServing === false &&
+      ending.every(({ state }) => state === 'success') &&
+      ending.length === 1,
+  });
+}
+
+/** No serving app stays down after a change that gave no warning, unless the new value is itself bad. */
+export function ruleF({ app, first, action }: Story): readonly string[] {
+  if (action === undefined || app.newValue === 'bad' || action.questions.some(isAlarming)) return [];
+  const { truth } = first;
+  const isForeseeable = truth.lacks.length === 0 || truth.lacks.some((lack) => canKnow({ app, truth, lack }));
+  return found({
+    [`${app.action} takes the app down without a warning`]:
+      truth.isServing && !action.truth.isServing && isForeseeable,
+  });
+}

@@ -1,0 +1,122 @@
+/** Rules A and B, which compare the views with the truth at a quiet moment. */
+
+import { secretNameOf, wrongStore } from '../generate/secret.ts';
+import { type App, serves } from '../generate/variants.ts';
+import type { Look, Story } from '../run/play.ts';
+import { canKnow } from './blind-spots.ts';
+import { isAlarming, isMarked, linesAbout, linesOf, namesSecret } from './text.ts';
+import type { Truth } from './truth.ts';
+
+/** A workload that starts no pods may name a key that its Secret lacks. */
+const dormantMistakes = new Set(['new key', 'renamed key']);
+
+function isDormant({ workload }: App): boolean {
+  return workload === 'suspended CronJob' || workload === 'no replicas';
+}
+
+/** Whether its Secret and its pods are as they are meant to be. The pods may have old values. */
+export function isHealthy(app: App, truth: Truth): boolean {
+  const isRight = app.mistake === 'none' || (isDormant(app) && dormantMistakes.has(app.mistake));
+  const isDelivered = truth.externalSecret === 'ready' && truth.undelivered.length === 0;
+  return isRight && isDelivered && truth.lacks.length === 0 && truth.isCalm && truth.isServing;
+}
+
+function looksOf({ first, last }: Story): readonly Look[] {
+  return last === undefined ? [first] : [first, last];
+}
+
+/** A healthy app that has its newest values gets no alert, to-do item or orange state. */
+export function ruleA(story: Story): readonly string[] {
+  const { app, homelab, ending } = story;
+  // What a result that isn't green leaves behind is part of that result, which rule D judges.
+  const looks = ending.some(({ state }) => state !== 'success') ? [story.first] : looksOf(story);
+  return looks.flatMap((look) => {
+    const { truth, status, list, todo, home, alerts } = look;
+    if (!isHealthy(app, truth) || truth.stale.length > 0) return [];
+    const names = (message) =>
+      linesAbout(message, homelab.namespace, app.name).some((line) => !isAboutOthers(story, line));
+    return Object.entries({
+      'it has an alert': alerts.some(names),
+      'status is orange': isAlarming(status) && !blamesNeighbour(story, look),
+      'list marks it': names(list) || isMarked(list, homelab.namespace, app.name),
+      'todo has an item': names(todo),
+      'Home has a task': names(home),
+    }).flatMap(([fault, isFound]) => (isFound ? fault : []));
+  });
+}
+
+/** Another app's item may mention this one's Secret as a hint, which rule C judges. */
+function isAboutOthers({ homelab: { namespace, apps }, app }: Story, line: string): boolean {
+  const subject = new RegExp(`${namespace}/([a-z]+)`).exec(line)?.[1];
+  return subject !== app.name && apps.some(({ name }) => name === subject);
+}
+
+/** `status` covers the other readers of a shared path. It must name the one that has a problem, but not in its title. */
+function blamesNeighbour({ homelab: { namespace, apps }, app }: Story, { status }: Look): boolean {
+  const sharers = apps.filter(
+    (each) => each !== app && [each, app].every(({ reads }) => reads === 'several paths'),
+  );
+  const [title = '', ...rest] = linesOf(status);
+  const names = (line: string): boolean => sharers.some(({ name }) => line.includes(`${namespace}/${name}`));
+  return !names(title) && rest.some(names);
+}
+
+interface Cause {
+  readonly kind: string;
+  /** Each view must have a line for which the same one of these holds. */
+  readonly names: readonly ((line: string) => boolean)[];
+}
+
+const has = (name: string) => (line: string) => line.includes(name);
+
+/** Why the app's pods can't start, or don't get a value, if the bot can know that. */
+function causeOf(app: App, truth: Truth, namespace: string): Cause | undefined {
+  const lacks = truth.lacks.filter((lack) => canKnow({ app, truth, lack }));
+  const lacking = lacks.map(({ secret, key }) => (key ? has(key) : (line) => namesSecret(line, secret)));
+  if (truth.externalSecret === 'failing') {
+    const store = { 'store name': wrongStore, 'store kind': 'vault' }[app.mistake];
+    return store === undefined
+      ? { kind: 'a failing sync', names: [has(`${namespace}/${app.name}`)] }
+      : { kind: 'a wrong store', names: [(line) => new RegExp(`Store\\W+(\\S+/)?${store}\\b`).test(line)] };
+  }
+  const [lack] = lacks;
+  if (lack !== undefined) {
+    const what = lack.key === undefined ? 'Secret' : lack.by === 'subPath' ? 'subPath' : 'key';
+    return { kind: `a missing ${what}`, names: lacking };
+  }
+  const isConsumed = app.mistake.startsWith('consumed') && truth.targets.includes(secretNameOf(app));
+  const omitted = truth.undelivered.filter((key) => canKnow({ app, truth, omitted: key }));
+  if (!isConsumed || isDormant(app) || omitted.length === 0) return undefined;
+  return { kind: 'a consumed template', names: [...omitted.map(has), has('template')] };
+}
+
+/** If a pod can't start, or couldn't start again, for want of a key or a Secret, every view names the same cause. */
+export function ruleB(story: Story): readonly string[] {
+  const { app, homelab } = story;
+  return looksOf(story).flatMap((look) => {
+    const cause = causeOf(app, look.truth, homelab.namespace);
+    if (cause === undefined) return oldPodFaults(story, look);
+    const about = (message) => linesAbout(message, homelab.namespace, app.name);
+    // A failing sync is its own cause, so a mark in the table says enough.
+    const mark = isMarked(look.list, homelab.namespace, app.name) ? [`${homelab.namespace}/${app.name}`] : [];
+    const views = Object.entries({
+      status: look.status.state === 'success' ? [] : linesOf(look.status),
+      list: [...about(look.list), ...mark],
+      todo: about(look.todo),
+      Home: about(look.home),
+    });
+    const silent = cause.names
+      .map((names) => views.filter(([, lines]) => !lines.some(names)).map(([view]) => view))
+      .reduce((fewest, each) => (each.length < fewest.length ? each : fewest));
+    return silent.length === 0 ? [] : [`${cause.kind} isn't named by ${silent.join(', ')}`];
+  });
+}
+
+/** Where `status` knows that pods missed a change in Vault, the other views offer a sync. */
+function oldPodFaults({ app }: Story, { truth, status, list, todo, home }: Look): readonly string[] {
+  const isOld =
+    app.action === 'write in Vault' && serves(app) && isHealthy(app, truth) && truth.stale.length > 0;
+  if (!isOld || !isAlarming(status)) return [];
+  const silent = Object.entries({ list, todo, Home: home }).filter(([, { text }]) => !text.includes('[Sync'));
+  return silent.length === 0 ? [] : [`old pods get no Sync in ${silent.map(([view]) => view).join(', ')}`];
+}

@@ -1,0 +1,36 @@
+/** Describes a failure for the developer who has to fix it. */
+
+import { stringify } from 'yaml';
+import { contentsOf } from './generate/contents.ts';
+import { describeApp } from './generate/variants.ts';
+import type { Failure } from './judge/judge.ts';
+import type { Message } from './run/chat.ts';
+import type { Look, Story } from './run/play.ts';
+
+/** The fault, and the command that plays its homelab again. */
+export function summarize({ fault, story: { homelab, app } }: Failure): string {
+  const apps = homelab.apps.map(describeApp).join('; ');
+  return `${fault} (${app.name})\n  npm run homelabs -- --rules ${fault[0]} --replay '${apps}'`;
+}
+
+/** The manifests with every mistake, and what the bot said. */
+export function describeStory({ homelab, first, action, last, ending, presses }: Story): string {
+  const { objects, vault } = contentsOf(homelab, 'after');
+  return [
+    ...objects.map((each) => `---\n${stringify(each, { aliasDuplicateObjects: false }).trimEnd()}`),
+    ...Object.entries(vault).map(([path, values]) => `# kv/${path}: ${Object.keys(values).join(', ')}`),
+    ...describeLook('After the mistakes', first),
+    ...(action ? ['\n== The action', ...[...action.questions, action.result].map(show)] : []),
+    ...(last ? describeLook('After the actions and events', last) : []),
+    ...ending.filter(({ text }) => text !== action?.result.text).map(show),
+    ...presses.map(show),
+  ].join('\n');
+}
+
+function describeLook(when: string, { truth, status, list, todo, home, alerts }: Look): readonly string[] {
+  return [`\n== ${when}: ${JSON.stringify(truth)}`, ...[status, list, todo, home, ...alerts].map(show)];
+}
+
+function show({ origin, text }: Message): string {
+  return `> ${origin}\n${text}`;
+}

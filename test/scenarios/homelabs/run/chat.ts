@@ -1,0 +1,100 @@
+/** Talks to the bot as a homelab's user, in one channel. */
+
+import type { Entry } from '../../../../playground/slack/shapes.ts';
+import type { SlackStandIn } from '../../../../playground/slack/stand-in.ts';
+import { namesOf, showEntry, stateOf } from '../../../../playground/text-client.ts';
+import { buttonsOf, formText, press, type State } from '../../bot/ask.ts';
+import { within } from './time.ts';
+
+export interface Message {
+  /** What brought it about, such as a command. */
+  readonly origin: string;
+  readonly state: State;
+  readonly text: string;
+  readonly buttons: readonly string[];
+  readonly entry?: Entry;
+}
+
+/** Longer than every limit of the bot together. */
+const answerSeconds = 300;
+
+export const noAnswer = '(no answer)';
+
+export class Chat {
+  readonly #slack: SlackStandIn;
+  readonly #user: string;
+  readonly #channel: string;
+
+  constructor(slack: SlackStandIn, user: string, channel: string) {
+    [this.#slack, this.#user, this.#channel] = [slack, user, channel];
+  }
+
+  /** The bot's messages as they are now, oldest first. */
+  entries(): readonly Entry[] {
+    return this.#slack.conversation(this.#user, this.#channel).filter(({ fromApp }) => fromApp);
+  }
+
+  read(origin: string, entry: Entry): Message {
+    const text = showEntry(entry, namesOf(this.#slack));
+    const buttons = buttonsOf(entry).map((button) => button.text.text);
+    return { origin, entry, text, buttons, state: stateOf(entry.text) };
+  }
+
+  /** The message as it is now. */
+  reread(message: Message): Message {
+    const entry = this.entries().find(({ ts }) => ts === message.entry?.ts);
+    return entry === undefined ? message : this.read(message.origin, entry);
+  }
+
+  /** Returns the message once the condition holds for it, or the time is up. */
+  async until(message: Message, holds: (now: Message) => boolean): Promise<Message> {
+    await within(answerSeconds, () => holds(this.reread(message)));
+    return this.reread(message);
+  }
+
+  ask(line: string): Promise<Message> {
+    const text = `/secret ${line}`;
+    return this.answerTo(text, () => this.#slack.say({ user: this.#user, channel: this.#channel, text }));
+  }
+
+  press({ entry, origin }: Message, label: string): Promise<Message> {
+    const slack = this.#slack;
+    return this.answerTo(`[${label}] of ${origin}`, () => press({ slack }, entry, label, this.#user));
+  }
+
+  /** Returns the last message that `act` posts or edits, once the bot has finished or waits for a person. */
+  async answerTo(origin: string, act: () => unknown): Promise<Message> {
+    const before = new Map(this.entries().map(({ ts, version }) => [ts, version]));
+    const formBefore = this.#slack.modal(this.#user)?.id;
+    await act();
+    const answer = await within(answerSeconds, (): Message | undefined => {
+      const form = this.#slack.modal(this.#user);
+      if (form !== undefined && form.id !== formBefore)
+        return { origin, state: 'waiting', text: formText({ slack: this.#slack }, form), buttons: [] };
+      const changed = this.entries().filter(({ ts, version }) => before.get(ts) !== version);
+      const last = changed.findLast((entry) => !isReceipt(entry) && entry.threadTs === undefined);
+      return last && !changed.some(isBusy) ? this.read(origin, last) : undefined;
+    });
+    return answer ?? { origin, state: 'warning', text: noAnswer, buttons: [] };
+  }
+
+  async openHome(): Promise<Message> {
+    const slack = this.#slack;
+    const before = slack.home(this.#user);
+    slack.openHome(this.#user);
+    const view = await within(
+      answerSeconds,
+      () => slack.home(this.#user) !== before && slack.home(this.#user),
+    );
+    if (view === undefined) throw new Error(`the bot didn't publish Home for ${this.#user}`);
+    return { origin: 'Home', state: 'info', text: formText({ slack }, view), buttons: [] };
+  }
+}
+
+function isReceipt({ text }: Entry): boolean {
+  return /^\W*You (confirmed|chose|answered)/.test(text);
+}
+
+function isBusy(entry: Entry): boolean {
+  return stateOf(entry.text) === 'working' && !JSON.stringify(entry.blocks).includes('waiting for someone');
+}

@@ -1,0 +1,169 @@
+/** Plays homelabs side by side with one bot, and records what was true and what the bot said. */
+
+import { pathOf } from '../generate/secret.ts';
+import type { App, Homelab } from '../generate/variants.ts';
+import { readTruth, type Truth } from '../judge/truth.ts';
+import { act, type Conversation } from './actions.ts';
+import { Chat, type Message } from './chat.ts';
+import { makeMistakes, refresh, runCronJobs, settle, startApps } from './deploy.ts';
+import { startEvent } from './events.ts';
+import { passSeconds } from './time.ts';
+import { alertsChannel, channelOf, type Mocks, startWorld, userOf } from './world.ts';
+
+/** An app at a quiet moment. */
+export interface Look {
+  readonly truth: Truth;
+  readonly status: Message;
+  /** The other views cover the app's namespace. */
+  readonly list: Message;
+  readonly todo: Message;
+  readonly home: Message;
+  /** The messages of the alerts channel that name the namespace. */
+  readonly alerts: readonly Message[];
+}
+
+/** What happened to one app. */
+export interface Story {
+  readonly homelab: Homelab;
+  readonly app: App;
+  /** After the mistakes. */
+  readonly first: Look;
+  readonly action: (Conversation & { readonly truth: Truth }) | undefined;
+  /** After the actions and events. Undefined if the homelab has none. */
+  readonly last: Look | undefined;
+  /** The action's result as it is at the end, and the replies in its thread. */
+  readonly ending: readonly Message[];
+  /** The answers to the buttons of its last status, result and alerts. */
+  readonly presses: readonly Message[];
+}
+
+/** Longer than the grace periods of a pod that can't start, and of an alert. */
+const graceSeconds = 25;
+
+export async function play(homelabs: readonly Homelab[], pressesButtons: boolean): Promise<readonly Story[]> {
+  const world = await startWorld(homelabs);
+  try {
+    const players = homelabs.map((homelab) => homelab.apps.map((app) => new Player(world, homelab, app)));
+    await startApps(world, homelabs);
+    await world.startBot();
+    for (const homelab of homelabs) makeMistakes(world, homelab);
+    const stories = await Promise.all(players.map((each) => playHomelab(world, each, pressesButtons)));
+    return stories.flat();
+  } finally {
+    await world.close();
+  }
+}
+
+async function playHomelab(
+  mocks: Mocks,
+  players: readonly Player[],
+  pressesButtons: boolean,
+): Promise<Story[]> {
+  const { homelab } = players[0];
+  const { namespace, apps } = homelab;
+  const dropped = apps.filter(({ mistake, timing }) => mistake === 'kv put' && timing === 'after');
+  await Promise.all(dropped.map(({ name }) => refresh(mocks, namespace, name)));
+  await settle(mocks);
+  await passSeconds(graceSeconds);
+  const first = await lookAtAll(players);
+  const actions = await Promise.all(players.map((each) => each.act()));
+  const hasChanged = apps.some(({ action, event }) => action !== 'none' || event !== 'none');
+  if (hasChanged) await playEvents(mocks, homelab);
+  const last = hasChanged ? await lookAtAll(players) : [];
+  const stories = players.map((player, at) => {
+    const ending = player.endingOf(actions[at]?.result);
+    return {
+      homelab,
+      app: player.app,
+      first: first[at],
+      action: actions[at],
+      last: last[at],
+      ending,
+      presses: [],
+    };
+  });
+  if (!pressesButtons) return stories;
+  for (const [at, story] of stories.entries()) story.presses = await players[at].pressButtons(story);
+  return stories;
+}
+
+async function playEvents(mocks: Mocks, { namespace, apps }: Homelab): Promise<void> {
+  await settle(mocks);
+  runCronJobs(mocks, namespace);
+  const ends = apps.map((app) => startEvent(mocks.kubernetes, namespace, app));
+  const isDelayed = apps.some(({ event }) => event.startsWith('slow'));
+  if (isDelayed) await passSeconds(graceSeconds);
+  for (const end of ends) end();
+  await settle(mocks);
+  await passSeconds(graceSeconds);
+}
+
+async function lookAtAll(players: readonly Player[]): Promise<readonly Look[]> {
+  const shared = await players[0].readNamespace();
+  return Promise.all(players.map(async (each) => ({ ...shared, ...(await each.readStatus()) })));
+}
+
+/** The user of one app. */
+class Player {
+  readonly homelab: Homelab;
+  readonly app: App;
+  readonly #mocks: Mocks;
+  readonly #chat: Chat;
+  readonly #alerts: Chat;
+  readonly #firstValues: Readonly<Record<string, unknown>>;
+
+  constructor(mocks: Mocks, homelab: Homelab, app: App) {
+    const { namespace } = homelab;
+    [this.#mocks, this.homelab, this.app] = [mocks, homelab, app];
+    this.#chat = new Chat(mocks.slack, userOf(namespace), channelOf(namespace, app.name));
+    this.#alerts = new Chat(mocks.slack, userOf(namespace), alertsChannel);
+    this.#firstValues = mocks.vault.read(pathOf(namespace, app))?.data ?? {};
+  }
+
+  async readNamespace(): Promise<Omit<Look, 'truth' | 'status'>> {
+    const { namespace } = this.homelab;
+    const list = await this.#chat.ask(`list ${namespace}`);
+    const todo = await this.#chat.ask(`todo ${namespace}`);
+    const home = await this.#chat.openHome();
+    const own = this.#alerts
+      .entries()
+      .filter(({ text, ephemeral }) => !ephemeral && text.includes(namespace));
+    return { list, todo, home, alerts: own.map((entry) => this.#alerts.read('an alert', entry)) };
+  }
+
+  /** Without an ExternalSecret, it asks about the Secret that is missing. */
+  async readStatus(): Promise<Pick<Look, 'truth' | 'status'>> {
+    const truth = this.#readTruth();
+    const missing = truth.externalSecret === 'absent' ? truth.lacks[0]?.secret : undefined;
+    return {
+      truth,
+      status: await this.#chat.ask(`status ${this.homelab.namespace}/${missing ?? this.app.name}`),
+    };
+  }
+
+  async act(): Promise<Story['action']> {
+    const conversation = await act(this.#mocks, this.#chat, this.homelab.namespace, this.app);
+    return conversation && { ...conversation, truth: this.#readTruth() };
+  }
+
+  endingOf(result: Message | undefined): readonly Message[] {
+    if (result?.entry === undefined) return [];
+    const replies = this.#chat.entries().filter(({ threadTs }) => threadTs === result.entry?.ts);
+    return [this.#chat.reread(result), ...replies.map((each) => this.#chat.read('a reply', each))];
+  }
+
+  /** A button that changes something outdates the others, so only the first of those is pressed. */
+  async pressButtons({ first, last = first, ending }: Story): Promise<readonly Message[]> {
+    const own = new RegExp(`${this.homelab.namespace}/${this.app.name}(?!-backup)`);
+    const offers = [
+      ...last.alerts.filter(({ text }) => own.test(text.split('\n')[0])).map((each) => [this.#alerts, each]),
+      ...[...ending.slice(0, 1), last.status].map((each) => [this.#chat, each]),
+    ].flatMap(([chat, message]) => message.buttons.map((label) => ({ chat, message, label })));
+    const change = offers.find(({ label }) => /^(Sync|Undo|Restart|Provide)/.test(label));
+    return change === undefined ? [] : [await change.chat.press(change.message, change.label)];
+  }
+
+  #readTruth(): Truth {
+    return readTruth(this.#mocks, this.homelab.namespace, this.app, this.#firstValues);
+  }
+}

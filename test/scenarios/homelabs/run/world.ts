@@ -1,0 +1,172 @@
+/** Starts the mocks and one bot for many homelabs. Each homelab has a user who can see no other. */
+
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { signingKeys, usualConfiguration } from '../../../../playground/configuration.ts';
+import { type KubernetesStandIn, startKubernetes } from '../../../../playground/kubernetes/stand-in.ts';
+import { app, channels, people, homelab as workspace } from '../../../../playground/slack/seed.ts';
+import { type SlackStandIn, startSlack } from '../../../../playground/slack/stand-in.ts';
+import type { VaultSeed } from '../../../../playground/vault/seed.ts';
+import { startVault, type VaultStandIn } from '../../../../playground/vault/stand-in.ts';
+import { accountOf } from '../../../../playground/world.ts';
+import { permissionNames } from '../../../../src/engine/permissions/permissions.ts';
+import { startReplicaOf } from '../../../support/bot-world.ts';
+import { fastClock } from '../../../support/fast-clock.ts';
+import { waitFor } from '../../../support/until.ts';
+import { contentsOf } from '../generate/contents.ts';
+import { databaseStore, vaultStore } from '../generate/objects.ts';
+import { otherNamespaceOf } from '../generate/secret.ts';
+import type { Homelab } from '../generate/variants.ts';
+import { clock } from './time.ts';
+
+export interface Mocks {
+  readonly kubernetes: KubernetesStandIn;
+  readonly vault: VaultStandIn;
+  readonly slack: SlackStandIn;
+}
+
+export interface World extends Mocks {
+  startBot(): Promise<void>;
+  close(): Promise<void>;
+}
+
+export const alertsChannel = channels.platform;
+
+const server = 'http://vault.security.svc:8200';
+
+export function userOf(namespace: string): string {
+  return `U0${namespace.toUpperCase()}`;
+}
+
+/** Each app has its own channel, so that every message there is about it. */
+export function channelOf(namespace: string, appName: string): string {
+  return `C0${namespace}${appName}`.toUpperCase();
+}
+
+/** Vault has the homelabs' first paths, and the cluster only the stores. */
+export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
+  const vault = await startVault({
+    now: clock.now,
+    replicas: 1,
+    seed: vaultSeedOf(homelabs),
+    reviewToken: async (jwt) => accountOf(kubernetes, jwt),
+  });
+  // The mock operator has no `kubernetes` provider, and asks Vault for `SECRET/data` instead.
+  const readLogin = (path: string) => {
+    const name = path.replace(/\/data$/, '');
+    const keys = Object.keys(kubernetes.object('Secret', databaseStore.name, name)?.data ?? {});
+    const data = keys.map((key) => [key, kubernetes.secretValue(databaseStore.name, name, key)]);
+    return keys.length === 0 ? undefined : { data: Object.fromEntries(data) };
+  };
+  const kubernetes: KubernetesStandIn = await startKubernetes({
+    now: () => new Date(clock.now()),
+    vault: {
+      ...vault.forSync,
+      read: (path, version) => vault.forSync.read(path, version) ?? readLogin(path),
+    },
+    seed: { objects: stores },
+    deployers: [],
+    timing: { reconcileMs: 2, spreadMs: 2, rolloutMs: 100, reloaderMs: 20, progressDeadlineMs: 600_000 },
+  });
+  const slack = await startSlack({ rateLimits: false, clock: fastClock(1), seed: slackSeedOf(homelabs) });
+  const folder = await mkdtemp(join(tmpdir(), 'chatelaine-homelabs-'));
+  const [tokenFile, vaultTokenFile] = [join(folder, 'kubernetes-token'), join(folder, 'vault-token')];
+  await writeFile(tokenFile, kubernetes.botToken);
+  await writeFile(vaultTokenFile, kubernetes.issueToken('chatelaine', 'chatelaine', ['vault']));
+  const configuration = {
+    ...usualConfiguration({
+      slackApiUrl: slack.apiUrl,
+      vault: { address: vault.url, knownAs: [server], replicas: [] },
+      kubernetes: { server: kubernetes.url, tokenFile },
+      vaultTokenFile,
+    }),
+    grants: homelabs.map(({ namespace }) => ({
+      to: [userOf(namespace)],
+      may: permissionNames.filter((name) => ['read', 'rotate', 'set', 'sync', 'policy'].includes(name)),
+      namespaces: [namespace, otherNamespaceOf(namespace)],
+      paths: [`${namespace}/**`],
+    })),
+    groups: { 'platform-admins': [people.admin] },
+    alerts: { channel: alertsChannel, failingSeconds: 8, pollSeconds: 60 },
+    limits: { pauseSeconds: 0, syncSeconds: 30, rolloutSeconds: 40, settleSeconds: 3, watchSeconds: 60 },
+    operations: { leaseSeconds: 120 },
+  };
+  const env = { SLACK_BOT_TOKEN: app.botToken, SLACK_APP_TOKEN: app.appToken, ...signingKeys };
+  let bot: Awaited<ReturnType<typeof startReplicaOf>> | undefined;
+  return {
+    vault,
+    kubernetes,
+    slack,
+    async startBot() {
+      const settings = { configuration, env, config: join(folder, 'chatelaine.yaml') };
+      bot = await startReplicaOf(settings, { clock, editsPerMinute: 200 });
+      await waitFor(() => bot?.problems().length === 0, 'the bot to be ready', 60_000);
+    },
+    async close() {
+      await bot?.close();
+      await Promise.all([slack.close(), vault.close(), kubernetes.close()]);
+      await rm(folder, { recursive: true, force: true });
+    },
+  };
+}
+
+const providers = {
+  [vaultStore.name]: {
+    vault: {
+      server,
+      path: 'kv',
+      version: 'v2',
+      auth: { kubernetes: { mountPath: 'kubernetes', role: 'eso' } },
+    },
+  },
+  [databaseStore.name]: { kubernetes: { remoteNamespace: databaseStore.name } },
+};
+
+const stores = Object.entries(providers).map(([name, provider]) => ({
+  apiVersion: 'external-secrets.io/v1',
+  kind: 'ClusterSecretStore',
+  metadata: { name },
+  spec: { provider },
+}));
+
+/** The mock draws the values, and dates them some days back. */
+function vaultSeedOf(homelabs: readonly Homelab[]): VaultSeed {
+  return homelabs.flatMap((homelab) =>
+    Object.entries(contentsOf(homelab, 'before').vault).map(([path, values]) => ({
+      path,
+      version: 1,
+      keys: Object.fromEntries(Object.keys(values).map((key) => [key, 'hex' as const])),
+      custom: {
+        'chatelaine-locations': Object.keys(values)
+          .filter((key) => key.endsWith('_SECRET'))
+          .map((key) => `${key}=vault-only`)
+          .join(','),
+      },
+    })),
+  );
+}
+
+function slackSeedOf(homelabs: readonly Homelab[]): typeof workspace {
+  const users = homelabs.map(({ namespace: name }) => ({
+    id: userOf(name),
+    name,
+    realName: name,
+    teamId: workspace.team.id,
+    kind: 'member' as const,
+  }));
+  const own = homelabs.flatMap(({ namespace, apps }) =>
+    apps.map(({ name }) => ({
+      id: channelOf(namespace, name),
+      name: `${namespace}-${name}`,
+      purpose: '',
+      members: [userOf(namespace), app.botUser],
+    })),
+  );
+  const members = [people.admin, app.botUser, ...users.map(({ id }) => id)];
+  return {
+    ...workspace,
+    users: [...workspace.users, ...users],
+    channels: [{ id: alertsChannel, name: 'alerts', purpose: '', members }, ...own],
+  };
+}

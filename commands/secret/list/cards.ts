@@ -24,7 +24,7 @@ import { describePolicyStart } from '../../../src/workflows/rotation/schedule/po
 import { appNotes, distinctWorkloads, unexplainedFailures } from '../../../src/workflows/todo/app-notes.ts';
 import { workLines } from '../../../src/workflows/todo/cards.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
-import { kindsOfWork } from '../../../src/workflows/todo/kinds.ts';
+import { kindsOfWork, type WorkKind } from '../../../src/workflows/todo/kinds.ts';
 import { distinctProblems } from '../../../src/workflows/todo/problems.ts';
 import { activeFilters, matches } from './entries.ts';
 import { type Listing, overdueIn } from './listing.ts';
@@ -204,6 +204,8 @@ function syncSummary(listing: Listing): string {
   return all.length === 2 ? `Both ${noun}s${where} are Ready` : `All ${secrets} are Ready`;
 }
 
+const failingKinds: readonly WorkKind[] = ['sync-failing', 'key-missing'];
+
 const adjectives = {
   failing: 'failing',
   overdue: 'overdue',
@@ -220,7 +222,7 @@ function summariseMatches(listing: Listing): Summary {
   const adjective = listInProse(filters.map((each) => adjectives[each]));
   const isIncomplete = coverage.unread.size > 0;
   const none = `${isIncomplete ? 'Can’t tell whether any' : 'No'} ${noun}s are ${adjective}`;
-  const causes = request.failing === true ? work.filter(({ failure, unmet }) => failure ?? unmet) : [];
+  const causes = request.failing === true ? work.filter(({ kind }) => failingKinds.includes(kind)) : [];
   // A cause may belong to no listed secret.
   const isNone = amount + causes.length === 0;
   const some = `${count(amount, noun)} ${plural(amount, 'is', 'are')} ${adjective}`;

@@ -2,18 +2,18 @@
 
 import { type AppSurvey, surveyApps } from '../../../src/changes/apps/survey.ts';
 import { findUnmet } from '../../../src/changes/apps/unmet.ts';
-import { within } from '../../../src/core/async/call.ts';
+import { type Call, within } from '../../../src/core/async/call.ts';
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
-import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
+import type { SyncedSecret, SyncFailure } from '../../../src/core/ports/secret-sync.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { keyCoverage } from '../../../src/keys/catalog/catalog.ts';
 import type { OverdueRotation } from '../../../src/keys/catalog/metadata-cache.ts';
-import { type Coverage, joinCoverage } from '../../../src/keys/catalog/read-cache.ts';
+import { type Coverage, type Freshness, joinCoverage } from '../../../src/keys/catalog/read-cache.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
 import { workSourceOf } from '../../../src/workflows/todo/open-work.ts';
-import { findFailing, readOverview } from '../../../src/workflows/todo/overview.ts';
-import { joinWork, type WorkSource } from '../../../src/workflows/todo/read.ts';
+import { findFailing, type Overview, readOverview } from '../../../src/workflows/todo/overview.ts';
+import { joinWork } from '../../../src/workflows/todo/read.ts';
 import {
   activeFilters,
   deadlineOf,
@@ -77,7 +77,7 @@ export async function readListing(context: CommandContext, request: ListRequest)
   const catalogs = await Promise.all(
     surveyed.map(async ({ context, survey }): Promise<MountCatalog> => {
       const isOffline = health.outages.has(context.view.vault);
-      const overview = await readOverview(sourceOf(context), survey, { isOffline, waitMs });
+      const overview = await readFromCaches(context, survey, { isOffline, waitMs });
       return { ...overview, context, secrets: survey.secrets, coverage: keyCoverage(overview.catalog) };
     }),
   );
@@ -108,15 +108,22 @@ function onlyFailing(context: CommandContext, survey: AppSurvey): AppSurvey {
   return { ...survey, secrets: survey.secrets.filter(isKept), consumers };
 }
 
-/** The caches show which secrets don't sync, so the list doesn't depend on the Events that say why. */
-function sourceOf(context: CommandContext): CommandContext & WorkSource {
+/** The caches show which secrets aren't Ready, so the list doesn't depend on the Events that say why. */
+async function readFromCaches(
+  context: CommandContext,
+  survey: AppSurvey,
+  freshness: Freshness,
+): Promise<Overview> {
   const source = workSourceOf(context);
-  const readFailures: WorkSource['readFailures'] = (call) =>
+  const gaps: string[] = [];
+  const readFailures = (call: Call): Promise<readonly SyncFailure[]> =>
     within(call, briefWaitMs, 'reading Events', source.readFailures).catch((error: unknown) => {
       if (!isRecoverable(error, call)) throw error;
+      gaps.push(`Couldn’t check why syncs fail: ${error.problem}.`);
       return [];
     });
-  return { ...source, readFailures };
+  const overview = await readOverview({ ...source, readFailures }, survey, freshness);
+  return { ...overview, gaps: [...overview.gaps, ...gaps] };
 }
 
 const sortKeys: Readonly<Record<(typeof sortOrders)[number], (entry: Entry) => string | undefined>> = {

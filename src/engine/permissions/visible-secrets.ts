@@ -309,8 +309,14 @@ function parseFullName(target: string): ObjectName {
   return { namespace: namespace.data, name: name.data };
 }
 
-export function describeMissingStore({ kind, name }: SyncedSecret['store']): string {
-  return `names the ${kind} ${quote(name)}, which doesn’t exist`;
+export function describeMissingStore({
+  kind,
+  name,
+}: {
+  readonly kind: string;
+  readonly name?: string;
+}): string {
+  return `names ${name ? `the ${kind} ${quote(name)}, which` : `a ${kind} that`} doesn’t exist`;
 }
 
 export const missingStoreAdvice = 'Correct the name and the kind in its secretStoreRef, or create the store';

@@ -197,10 +197,10 @@ export function findFailingSync({
 }: Subject): readonly WorkFinding[] {
   if (loss !== undefined && goneVersion !== undefined)
     return [{ occurrence: `${formatObjectName(loss.reader)} v${goneVersion}`, next: 'inspect', loss }];
+  if (missingStore !== undefined) return [{ occurrence: '', next: 'inspect', missingStore }];
   if (failure === undefined) return [];
   const { namespace, name, since } = failure;
-  const occurrence = `${namespace}/${name} ${since}`;
-  return [{ occurrence, date: since, next: 'inspect', missingKeys, missingStore, loss }];
+  return [{ occurrence: `${namespace}/${name} ${since}`, date: since, next: 'inspect', missingKeys, loss }];
 }
 
 /** A dismissal ends once a pod is stuck. */

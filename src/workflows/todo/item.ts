@@ -37,8 +37,8 @@ export interface Subject {
   readonly loss?: Loss | undefined;
   /** Set instead of `failure` if the ExternalSecret stays Ready although this version, the newest, is gone. */
   readonly goneVersion?: number | undefined;
-  /** The store that a failing ExternalSecret names, if it doesn't exist. */
-  readonly missingStore?: SyncedSecret['store'] | undefined;
+  /** Set instead of `failure` if the ExternalSecret's store doesn't exist. */
+  readonly missingStore?: { readonly kind: string; readonly name?: string } | undefined;
   /** What the workloads of one Secret lack. */
   readonly unmet?: readonly UnmetReference[];
   /** Set if a static role has a leaked password. */

@@ -46,8 +46,7 @@ const trunkSources = workKinds.flatMap((kind): readonly TodoSource[] => {
 });
 
 export interface FailingSecret {
-  /** If its store is missing, nobody knows which mount it reads. */
-  readonly secret: SyncedSecret | OtherExternalSecret;
+  readonly secret: SyncedSecret;
   readonly failure: SyncFailure;
 }
 
@@ -55,13 +54,15 @@ export interface FailingSecret {
 interface WorkInputs extends Pick<UnrecordedWrites, 'unrecorded'>, Pick<PathSurroundings, 'workloads'> {
   readonly catalog: Catalog;
   readonly failing: readonly FailingSecret[];
+  /** Nobody knows which mount these read. */
+  readonly withoutStore: readonly OtherExternalSecret[];
   readonly unmet: readonly UnmetReference[];
   readonly todoSources: readonly TodoSource[];
 }
 
 /** Lists the items, including the dismissed ones, most urgent first. */
 export function findWork(
-  { catalog, unrecorded, failing, unmet, workloads, todoSources }: WorkInputs,
+  { catalog, unrecorded, failing, withoutStore, unmet, workloads, todoSources }: WorkInputs,
   now: number,
 ): readonly WorkItem[] {
   const { paths, roles, mount, issuers = [], loginChecks = [], unread, rotationsPerDay, vault } = catalog;
@@ -96,19 +97,15 @@ export function findWork(
       itemsOf({ path, role, readers, leakedAt, policies: policy ? [policy] : [], keyWork: [] }),
     ),
     ...failing.flatMap(({ secret, failure }) => {
-      if (!('reads' in secret))
-        return itemsAbout({
-          target: formatObjectName(secret),
-          readers: [],
-          failure,
-          missingStore: secret.store,
-        });
       const loss = lossAmong(secret, factsByPath, unread);
       const missingKeys = loss
         ? undefined
         : failure.lacksValue && missingKeysAmong(secret, factsByPath, unread);
       return itemsAbout({ readers: [secret], failure, missingKeys, loss });
     }),
+    ...withoutStore.flatMap((each) =>
+      itemsAbout({ target: formatObjectName(each), readers: [], missingStore: each.store }),
+    ),
     ...paths.flatMap((each) => retainedItems(each, itemsOf)),
     ...[...Map.groupBy(unmet, ({ workload, secret }) => `${workload.namespace}/${secret}`)].flatMap(
       ([secret, same]) => {

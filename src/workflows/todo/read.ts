@@ -55,8 +55,12 @@ export async function readWork(
   const { unrecorded, gaps } = await readUnrecordedWrites(source.records, catalog, call);
   const unmet = findUnmet(source, survey, keysIn(catalog));
   const { todoSources, workloads } = source;
-  const failing = failingAmong(source, survey, failures);
-  const all = findWork({ catalog, unrecorded, failing, unmet, todoSources, workloads }, source.clock.now());
+  const failing = failingAmong(survey.secrets, failures);
+  const withoutStore = source.secretSync
+    .otherExternalSecrets()
+    .filter((each) => each.reason === 'store-missing' && survey.includes(each));
+  const inputs = { catalog, unrecorded, failing, withoutStore, unmet, todoSources, workloads };
+  const all = findWork(inputs, source.clock.now());
   const { open = [], dismissed = [] } = Object.groupBy(all, ({ dismissal }) =>
     dismissal ? 'dismissed' : 'open',
   );
@@ -110,16 +114,12 @@ export async function readUnexpectedFailures(
 }
 
 function failingAmong(
-  { secretSync }: WorkSource,
-  { secrets, includes }: AppScope,
+  secrets: AppScope['secrets'],
   failures: readonly SyncFailure[],
 ): readonly FailingSecret[] {
   if (failures.length === 0) return [];
   const byName = new Map(failures.map((each) => [formatObjectName(each), each]));
-  const withoutStore = secretSync
-    .otherExternalSecrets()
-    .filter((each) => each.reason === 'store-missing' && includes(each));
-  return [...secrets, ...withoutStore].flatMap((secret) => {
+  return secrets.flatMap((secret) => {
     const failure = byName.get(formatObjectName(secret));
     return failure === undefined ? [] : { secret, failure };
   });
@@ -130,7 +130,9 @@ export function joinWork<Item extends WorkItem>(lists: readonly (readonly Item[]
   const identityOf = (item: Item): unknown => {
     const [unmet] = item.unmet ?? [];
     if (unmet !== undefined) return `${unmet.workload.namespace}/${unmet.secret}`;
-    return (item.failure ?? item.role) === undefined ? item : `${item.kind} ${item.target} ${item.key}`;
+    return (item.failure ?? item.missingStore ?? item.role) === undefined
+      ? item
+      : `${item.kind} ${item.target} ${item.key}`;
   };
   const same = [...Map.groupBy(lists.flat(), identityOf).values()];
   // Only one mount may know which ExternalSecret was meant.

@@ -112,6 +112,7 @@ test('a wrong store is in every view, for those who may see its namespace', asyn
   await deploy('store');
   putSecret('store', { secretStoreRef: { kind: 'ClusterSecretStore', name: 'valut' } });
   await expectEveryView('store', 'names the ClusterSecretStore “valut”, which doesn’t exist');
+  expect(await textOf('list store --failing')()).toContain('valut');
   expect(await textOf('todo other')()).not.toContain('valut');
   expect(await textOf('todo', people.requester)()).not.toContain('valut');
   expect(await homeOf(people.requester)).not.toContain('valut');

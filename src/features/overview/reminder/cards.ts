@@ -47,7 +47,7 @@ export function reminderCard(all: readonly WorkItem[], facts: ReminderFacts): Ca
   const items = distinctProblems(all)
     .filter((each) => !isLeftToSchedule(each, now))
     // As in the alert, the channel doesn't learn the name of a missing store.
-    .map((each) => ({ ...each, missingStore: undefined }))
+    .map((each) => ({ ...each, missingStore: each.missingStore && { kind: each.missingStore.kind } }))
     .toSorted((a, b) => Number(followsUndo(a)) - Number(followsUndo(b)));
   const isWaiting = items.every(
     (each) => followsUndo(each) || (each.kind === 'overdue' && freezeOf(each) !== undefined),

@@ -29,7 +29,7 @@ async function countFor(minutes: number, ready: boolean, leases = new FakeLeases
     role: () => 'leader',
     instance: 'staging',
     cluster: { health: () => ({ ready }) },
-    secretSync: { externalSecrets: () => [] },
+    secretSync: { externalSecrets: () => [], otherExternalSecrets: () => [] },
     workloads: { unreadyWorkloads: () => [] },
     readFailures: async () => [],
     metadataCache: { catalogWithLeaks: catalog },

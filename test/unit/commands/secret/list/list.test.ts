@@ -21,6 +21,14 @@ describe('secret list', () => {
     expect(check).toHaveBeenCalled();
   });
 
+  test('answers from its caches if the Events can’t be read, and says so', async () => {
+    const harness = openHarness();
+    vi.spyOn(harness.cluster, 'failures').mockRejectedValue(fault('kubernetes-unreachable'));
+    const card = await harness.ask('secret list');
+    expect(card.title).toBe('1 of 8 secrets isn’t syncing');
+    expect(card.lines).toContainEqual(expect.stringContaining('Couldn’t check why syncs fail'));
+  });
+
   test('lists the secrets that the user can see, failing ones first', async () => {
     const card = await openHarness().ask('secret list');
     expect(card.title).toBe('1 of 8 secrets isn’t syncing');

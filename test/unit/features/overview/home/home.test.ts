@@ -1,7 +1,10 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type Card, plainText } from '../../../../../src/core/cards/card.ts';
 import type { Actor, Namespace, ResourceName } from '../../../../../src/core/names/names.ts';
+import { snapshotRecord } from '../../../../../src/features/alerts/snapshot/incidents.ts';
+import { newIncident } from '../../../../../src/workflows/health/incident.ts';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
+import { FakeSnapshots } from '../../../../support/fake-snapshots.ts';
 import { openGitHarness } from '../../../../support/git-harness.ts';
 import {
   admin,
@@ -11,7 +14,7 @@ import {
   stranger,
   syncPerson,
 } from '../../../../support/harness.ts';
-import { putSigned } from '../../../../support/records.ts';
+import { putSigned, recordsIn } from '../../../../support/records.ts';
 import { until } from '../../../../support/until.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
@@ -46,6 +49,23 @@ describe('a user’s home page', () => {
       state: 'info',
       lines: [expect.stringContaining('No secrets were checked')],
     });
+  });
+
+  test('isn’t green while an alert about snapshots is open', async () => {
+    const harness = openHarness({ snapshots: new FakeSnapshots() });
+    expect(titles(await pageOf(harness, mediaPerson))).toContain('Nothing needs your attention');
+    const incident = {
+      ...newIncident(1, 0),
+      problem: 'late',
+      reminders: 0,
+      remindAt: '2026-01-01T00:00:00Z',
+    };
+    await recordsIn(harness.leases)
+      .of(snapshotRecord)
+      .save(undefined, { last: 1, incidents: [incident] }, call);
+    const [mine] = await pageOf(harness, mediaPerson);
+    expect(mine?.state).toBe('info');
+    expect(mine?.lines).toContain('An alert about missing Vault snapshots is open.');
   });
 
   test('shows a version whose pods are awaited as being checked', async () => {

@@ -51,3 +51,12 @@ test.each([
   expect(reminderCard([waiting], { ...midMonth, freezeOf }) !== undefined).toBe(isWeekly);
   expect(reminderCard([waiting], { ...midMonth, freezeOf, lastSlot: '2026-05-25' })).toBeDefined();
 });
+
+test('the channel doesn’t learn the name of a missing store', () => {
+  const missingStore = { kind: 'SecretStore', name: 'valut' };
+  const card = reminderCard(
+    [item('apps/web', { kind: 'sync-failing', key: undefined, missingStore })],
+    midMonth,
+  );
+  expect(plainText(card!.lines![0]!)).toContain('It names a SecretStore that doesn’t exist');
+});

@@ -1,6 +1,6 @@
 /** The checks that a new value can be delivered safely. */
 
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import { locate } from '../../core/names/locate.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { hasOnePassword } from '../../core/ports/issuers.ts';
@@ -161,9 +161,7 @@ export async function findSelfHealer(
   { deployer, view, call }: PlanContext,
   workload: WorkloadName,
 ): Promise<string | undefined> {
-  const deployments = await deployer.deployments(call, workload).catch((error: unknown) => {
-    if (!isRecoverable(error, call)) throw error;
-  });
+  const deployments = await deployer.deployments(call, workload).catch(fallBackTo(undefined, call));
   const { namespace } = locate(view, workload);
   const applier = deployments?.applierOf({
     group: 'apps',

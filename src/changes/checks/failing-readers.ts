@@ -1,7 +1,7 @@
 /** Warns that an ExternalSecret already fails for a reason that the new value won't fix. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
@@ -24,10 +24,9 @@ export async function noteFailingReaders(
   for (const reader of recipients.readers) {
     const name = formatObjectName(reader);
     if (reader.ready.status !== 'False' || !synced.has(name)) continue;
-    const cause = await findLastingCause(reader, source, context).catch((error: unknown) => {
-      if (!isRecoverable(error, context.call)) throw error;
-      return 'the cause couldn’t be read';
-    });
+    const cause = await findLastingCause(reader, source, context).catch(
+      fallBackTo('the cause couldn’t be read', context.call),
+    );
     if (cause === undefined) continue;
     addNote(
       'undeliverable',

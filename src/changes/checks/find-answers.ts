@@ -1,6 +1,6 @@
 /** Asks about keys with the facts that a rotation has, for a command that plans none. */
 
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { KeyAnswer } from '../../keys/answer/answer.ts';
 import { type AnswerPorts, answersAt, type KeysOfPath } from '../../keys/answer/read.ts';
@@ -15,9 +15,6 @@ export async function findAnswers(
 ): Promise<readonly KeyAnswer[]> {
   const { secretSync, call } = context;
   const change = { readers: secretSync.readersOf(secret.path), path: secret.path, keys };
-  const databases = await findDatabaseUsage(context, change, call).catch((error: unknown) => {
-    if (!isRecoverable(error, call)) throw error;
-    return undefined;
-  });
+  const databases = await findDatabaseUsage(context, change, call).catch(fallBackTo(undefined, call));
   return answersAt(context, { ...secret, databases }, keys);
 }

@@ -1,6 +1,6 @@
 /** The step in which the worker generates a value, stores it, and sets it in the app that keeps it. */
 
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import { type ChangeCaveat, isChangeCaveat } from '../../core/ports/issuers.ts';
 import type { WorkerFailure } from '../../core/ports/worker.ts';
 import { versionAfterJob } from '../../engine/worker-job.ts';
@@ -109,9 +109,7 @@ async function finish(
   const { before, loginChecks } = context.state;
   const { secretKey, replaced = [] } = credential;
   // The apps are locked out, so the delivery goes on even if Vault doesn't answer.
-  const metadata = await readMetadata(context).catch((error: unknown) => {
-    if (!isRecoverable(error, context.call)) throw error;
-  });
+  const metadata = await readMetadata(context).catch(fallBackTo(undefined, context.call));
   const version = metadata?.currentVersion ?? before + 1;
   const isOwn = metadata !== undefined && (version === before + 1 || hasIssuerReceipt(metadata, secretKey));
   await annotateIfPossible(context, credentialRecordsPatch(secretKey, replaced));

@@ -21,6 +21,14 @@ export function isRecoverable(error: unknown, call: Pick<Call, 'signal'>): error
   return isKnownError(error) && !isInterruption(error, call);
 }
 
+/** Returns a handler for a promise's `catch` that gives `fallback` if the error is recoverable, and rethrows any other. */
+export function fallBackTo<const T>(fallback: T, call: Pick<Call, 'signal'>): (error: unknown) => T {
+  return (error) => {
+    if (!isRecoverable(error, call)) throw error;
+    return fallback;
+  };
+}
+
 /**
  * Like `isRecoverable`, but also true if changes are frozen. Use it in a step that catches the error to record why
  * its change was not made. Catching the error can't bypass the freeze: the engine checks for a freeze again before

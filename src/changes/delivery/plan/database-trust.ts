@@ -1,6 +1,6 @@
 /** Decides whether a database that reads a path can be taken for the one that the apps log in to. */
 
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { locate } from '../../../core/names/locate.ts';
 import type { ValueChange } from '../../../core/ports/databases.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
@@ -45,9 +45,7 @@ async function isAppliedByArgoCd(
   { deployer, view, call }: DatabaseContext,
   reader: SyncedSecret,
 ): Promise<boolean> {
-  const deployments = await deployer.deployments(call, reader).catch((error: unknown) => {
-    if (!isRecoverable(error, call)) throw error;
-  });
+  const deployments = await deployer.deployments(call, reader).catch(fallBackTo(undefined, call));
   const { namespace } = locate(view, reader);
   const object = { group: 'external-secrets.io', kind: 'ExternalSecret', namespace, name: reader.name };
   return deployments?.applierOf(object)?.kind === 'Application';

@@ -1,6 +1,6 @@
 /** Finds the workloads that may share a PodDisruptionBudget. */
 
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { runsPods } from '../../../core/ports/workloads.ts';
 import { type ConsumerProgress, formatWorkload } from '../state.ts';
@@ -27,10 +27,9 @@ export async function findBudgets(
   const call = workloads.length === 0 ? context.call : context.within(listTimeoutMs);
   const found = await mapConcurrently(workloads, maxConcurrentLists, async (each) => {
     const { namespace } = each;
-    const names = await context.workloads.budgetsOf(workloadNameOf(each), call).catch((error: unknown) => {
-      if (!isRecoverable(error, context.call)) throw error;
-      return undefined;
-    });
+    const names = await context.workloads
+      .budgetsOf(workloadNameOf(each), call)
+      .catch(fallBackTo(undefined, context.call));
     return [
       formatWorkload(each),
       { namespace, names: names?.map((name) => `${namespace}/${name}`) },

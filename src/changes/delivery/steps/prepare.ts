@@ -1,6 +1,6 @@
 /** The delivery step that records the state of workloads before their Secret changes. */
 
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo, isRecoverable } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { type RolloutBaseline, runsPods } from '../../../core/ports/workloads.ts';
@@ -142,10 +142,7 @@ export async function takeOverIfIdle(
   const call = context.within(baselineTimeoutMs);
   const current = await retryWhileUnavailable(context.clock, call, () =>
     context.workloads.watchRollout(workloadNameOf(consumer), call),
-  ).catch((error: unknown) => {
-    if (!isRecoverable(error, context.call)) throw error;
-    return ticket;
-  });
+  ).catch(fallBackTo(ticket, context.call));
   const hasOtherTemplate = ticket.values === undefined || current.values !== ticket.values;
   if (current.generation > ticket.generation && hasOtherTemplate) return consumer;
   if (consumer.outdated === undefined) return { ...rest, by: 'bot' };

@@ -1,6 +1,6 @@
 /** Tells the person who replaces an issued value when to revoke the old one, and when the new one expires. */
 
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Card, Text } from '../../../core/cards/card.ts';
 import type { KeyName } from '../../../core/names/names.ts';
@@ -46,10 +46,9 @@ export function planIssuedValues(
 export async function noteProvenKeys(context: StepContext<SetState>): Promise<void> {
   const { path, issued = [], write } = context.state;
   if (issued.length === 0 || !isVerifiedEverywhere(context.state)) return;
-  const metadata = await context.vault.metadata(path, context.call).catch((error: unknown) => {
-    if (!isRecoverable(error, context.call)) throw error;
-    return undefined;
-  });
+  const metadata = await context.vault
+    .metadata(path, context.call)
+    .catch(fallBackTo(undefined, context.call));
   if (metadata === undefined || metadata.currentVersion !== write.version) return;
   const proven = issued.filter((key) => keyStateOf(setupOf(context, path), metadata, key).stage === 'proven');
   if (proven.length > 0) context.update({ proven });

@@ -1,6 +1,6 @@
 /** Plans a sync from the newest values in Vault. */
 
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { isOutsideRequest } from '../../../core/names/locate.ts';
 import type { VaultPath } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
@@ -97,10 +97,7 @@ export async function planSync(
   const roles = activeUser === undefined ? secret.staticRoles : [activeUser.active.role];
   const passwords = await Promise.all(
     roles.map(async (role) => {
-      const read = await vault.staticRole(role, call).catch((error: unknown) => {
-        if (!isRecoverable(error, call)) throw error;
-        return undefined;
-      });
+      const read = await vault.staticRole(role, call).catch(fallBackTo(undefined, call));
       return newestPassword(role, read, activeUser);
     }),
   );

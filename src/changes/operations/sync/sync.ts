@@ -1,6 +1,6 @@
 /** The operation that finishes delivering the current values in Vault. */
 
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { waitUntil } from '../../../core/async/poll.ts';
 import { formatObjectName, type KeyName } from '../../../core/names/names.ts';
 import type { MetadataChange } from '../../../core/ports/vault.ts';
@@ -180,10 +180,7 @@ async function recordKeys(context: StepContext<SyncState>): Promise<void> {
     await clearStaleRead(context, { path, version });
     const planning = inspectionContextOf(context, state);
     const keys = await findDeliveredKeys(planning, state, { path, keys: undelivered }, state.unknown).catch(
-      (error: unknown) => {
-        if (!isRecoverable(error, context.call)) throw error;
-        return [] as readonly KeyName[];
-      },
+      fallBackTo<readonly KeyName[]>([], context.call),
     );
     if (keys.length === 0) continue;
     await checkKeptWorkloads(context);

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import {
+  fallBackTo,
   isHandover,
   isInterruption,
   isRecoverable,
@@ -34,4 +35,11 @@ test('an unknown error is neither an interruption nor recoverable', () => {
 test('a freeze ends an operation, so it is not a handover to another pod', () => {
   expect(codesWhere(isHandover)).toEqual(['stopping', 'lease-lost']);
   expect(codesWhere((error) => !isRecoverableOrFrozen(error, running))).toEqual(['stopping', 'lease-lost']);
+});
+
+test('a fallback only replaces a recoverable error', () => {
+  const recover = fallBackTo('unknown', running);
+  expect(recover(errorWith('vault-sealed'))).toBe('unknown');
+  expect(() => recover(errorWith('frozen'))).toThrow(ChatelaineError);
+  expect(() => recover(new TypeError('bug'))).toThrow('bug');
 });

@@ -1,7 +1,7 @@
 /** The second-person rule: decides whether someone other than the requester has approved a pull request. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import { isSameLogin, type RepoPath } from '../../core/names/git.ts';
 import type { Actor, CommitId } from '../../core/names/names.ts';
 import {
@@ -126,9 +126,7 @@ export async function showApproval(
   { state, description }: NewStatus,
   call: Call,
 ): Promise<void> {
-  await host.setStatus(head, status(state, description), call).catch((error: unknown) => {
-    if (!isRecoverable(error, call)) throw error;
-  });
+  await host.setStatus(head, status(state, description), call).catch(fallBackTo(undefined, call));
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Holds back an all-clear and all unattended work until Vault is known to have the same data as before. */
 
 import { type Call, within } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { waitUntil } from '../../../core/async/poll.ts';
 import { waitAtMost } from '../../../core/async/promises.ts';
 import type { Clock } from '../../../core/clock.ts';
@@ -60,8 +60,6 @@ export class DataWatch {
     if (!this.monitor.isRunning()) return;
     await within(call, dataCheckTimeoutMs, 'comparing Vault’s data', (limited) =>
       this.monitor.check(limited),
-    ).catch((error: unknown) => {
-      if (!isRecoverable(error, call)) throw error;
-    });
+    ).catch(fallBackTo(undefined, call));
   }
 }

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { KeyName } from '../../../core/names/names.ts';
 import type { MessageRef, ReplyTarget } from '../../../core/ports/surface.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
@@ -70,10 +70,7 @@ export async function findOfferMessage(
 ): Promise<MessageRef | undefined> {
   const [, id, number] = offerToken.exec(token) ?? [];
   if (number === undefined || context.replyTo['surface'] !== 'slack') return undefined;
-  const messages = await readMessages(context).catch((error: unknown) => {
-    if (!isRecoverable(error, context.call)) throw error;
-    return [];
-  });
+  const messages = await readMessages(context).catch(fallBackTo([], context.call));
   return messages.find((each) => each.number === Number(number) && each.offer?.id === id)?.messageRef;
 }
 

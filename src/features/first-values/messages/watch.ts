@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { LRUCache } from 'lru-cache';
 import { findLosses } from '../../../changes/lost/find.ts';
 import { type Call, within } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import type { WorkSurvey } from '../../../core/evidence.ts';
 import { locateName, noFocus } from '../../../core/names/locate.ts';
@@ -91,10 +91,7 @@ export class OfferWatch {
     if (this.store.isLeader() && lacking.size + incidents.length + quiet.length > 0)
       apps = await within(call, timeoutMs, 'looking for missing values', (limited) =>
         this.#update(lacking, limited),
-      ).catch((error: unknown) => {
-        if (!isRecoverable(error, call)) throw error;
-        return [];
-      });
+      ).catch(fallBackTo([], call));
     const unsynced = lacking.size === 0 ? lacking : this.#unsyncedNames();
     // An app may have synced since its failure was read.
     const synced = [...coveredBefore, ...apps.flatMap(({ members }) => members)].filter(

@@ -2,7 +2,7 @@
 
 import { isValueSuspect } from '../../../changes/delivery/blame.ts';
 import { inspectPods } from '../../../changes/delivery/pods/recheck.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import type { KeyName } from '../../../core/names/names.ts';
 import type { Container } from '../../../core/ports/pods.ts';
 import { runsPods } from '../../../core/ports/workloads.ts';
@@ -23,10 +23,7 @@ export async function recordRefusedKeys(context: StepContext<FirstValuesState>):
   }
   for (const part of contextsOfPaths(context)) {
     const { path, keys, write } = part.state;
-    const metadata = await vault.metadata(path, call).catch((error: unknown) => {
-      if (!isRecoverable(error, call)) throw error;
-      return undefined;
-    });
+    const metadata = await vault.metadata(path, call).catch(fallBackTo(undefined, call));
     if (metadata === undefined || metadata.currentVersion !== write.version) continue;
     const secrets = new Set<string>(secretSync.readersOf(path).map(({ targetSecret }) => targetSecret));
     const known = findNamesInUse(context, path, namesOfKeys(keys));

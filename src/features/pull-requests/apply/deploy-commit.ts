@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
+import { fallBackTo, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { replyFor } from '../../../core/cards/card.ts';
 import { type CommitId, formatObjectName } from '../../../core/names/names.ts';
@@ -158,9 +158,7 @@ async function showDelay(context: ApplyContext, { what, needsPerson }: ApplyDela
 async function releasePath(context: ApplyContext): Promise<void> {
   await retryWhileUnavailable(context.clock, context.call, () => context.lock([]), {
     timeoutMs: 30_000,
-  }).catch((error: unknown) => {
-    if (!isRecoverable(error, context.call)) throw error;
-  });
+  }).catch(fallBackTo(undefined, context.call));
 }
 
 interface ApplyRequest extends Pick<CommitToApply, 'unit' | 'onDelay' | 'waitsForResume'> {

@@ -1,7 +1,7 @@
 /** Ends the work on a merged change that was taken out of the base branch again. */
 
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
+import { fallBackTo, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import { waitUntil } from '../../../core/async/poll.ts';
 import { revertedPatch } from '../../../keys/metadata/reverted.ts';
 import { updateHistory } from '../../../keys/metadata/update.ts';
@@ -19,10 +19,7 @@ export function wasWithdrawn({ applied }: ProposalProgress): boolean {
 
 /** Returns false if the Git host can't be asked now. */
 export function checkWithdrawn(context: ApplyContext, call: Call): Promise<boolean> {
-  return isWithdrawn(requireGitHost(context), context.state, call).catch((error: unknown) => {
-    if (!isRecoverable(error, context.call)) throw error;
-    return false;
-  });
+  return isWithdrawn(requireGitHost(context), context.state, call).catch(fallBackTo(false, context.call));
 }
 
 const firstPauseMs = 15_000;

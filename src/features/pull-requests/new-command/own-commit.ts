@@ -1,6 +1,6 @@
 /** If `secret new` can't open a pull request, tells the requester what to commit instead. */
 
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { commandExample, say } from '../../../core/cards/message.ts';
 import { adviceOf, amendError, type ErrorCode, isKnownError } from '../../../core/errors.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
@@ -56,10 +56,7 @@ export async function withOwnCommit(
   if (!isKnownError(error) || solvedByOwnCommit[error.code]?.includes(change) !== true) return error;
   // This refusal already has the entries, escaped for its chart.
   if (change === 'add' && error instanceof HelmRefusal) return error;
-  const draft = await draftFor(context, attempt).catch((failure: unknown) => {
-    if (!isRecoverable(failure, context.call)) throw failure;
-    return undefined;
-  });
+  const draft = await draftFor(context, attempt).catch(fallBackTo(undefined, context.call));
   if (draft === undefined) return error;
   const lines = [
     takeOverLine(context, change, attempt.request.target),

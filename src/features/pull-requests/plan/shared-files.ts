@@ -1,7 +1,7 @@
 /** Finds the other clusters that apply a proposal's file, because a merge changes them too. */
 
 import { type Call, within } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { type ClusterName, CommitId } from '../../../core/names/names.ts';
 import type { Deployments, RemoteDestination } from '../../../core/ports/deployer.ts';
@@ -85,10 +85,7 @@ function orUnknown<Answer>(
   cluster: ClusterName,
   ask: (call: Call) => Promise<Answer>,
 ): Promise<Answer | 'unknown'> {
-  return within(call, clusterTimeoutMs, `asking cluster ${cluster}`, ask).catch((error: unknown) => {
-    if (!isRecoverable(error, call)) throw error;
-    return 'unknown' as const;
-  });
+  return within(call, clusterTimeoutMs, `asking cluster ${cluster}`, ask).catch(fallBackTo('unknown', call));
 }
 
 /** Finds the clusters that get the file, or may get it, from their own deployer or from an Argo CD in another cluster. */

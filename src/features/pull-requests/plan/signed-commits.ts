@@ -1,7 +1,7 @@
 /** Warns about a pull request that can't be merged, because the base branch requires signed commits. */
 
 import { within } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { describeUnsignedCommits } from '../../../core/ports/git-host.ts';
 import { describeNote } from '../../../repository/notes.ts';
 import type { ProposeState } from '../../../workflows/proposals/proposal.ts';
@@ -20,10 +20,7 @@ export async function withSignatureWarning(
   const host = requireGitHost(context);
   const isBlocked = await within(context.call, timeoutMs, `reading the rules for ${host.base}`, (call) =>
     host.lacksRequiredSignature(call),
-  ).catch((error: unknown) => {
-    if (!isRecoverable(error, context.call)) throw error;
-    return false;
-  });
+  ).catch(fallBackTo(false, context.call));
   if (!isBlocked) return state;
   const { problem, fix } = describeUnsignedCommits(host.base);
   const note = describeNote({ beforeMerge: `${problem}. ${fix}` });

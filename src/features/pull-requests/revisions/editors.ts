@@ -1,7 +1,7 @@
 /** Finds out who pushed the edits that changed a proposal's namespace, mount or path. */
 
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { locateName, noFocus } from '../../../core/names/locate.ts';
 import { type CommitId, namespaceOf } from '../../../core/names/names.ts';
 import { type FleetLayout, mountOfRecord } from '../../../core/ports/fleet.ts';
@@ -41,10 +41,7 @@ export async function findEditors(
 ): Promise<ReadonlySet<string> | undefined> {
   const { gitHost, gitops, ports } = options;
   if (record.commit === undefined) return undefined;
-  const recorded = await gitHost.pushes(pull.number, call).catch((error: unknown) => {
-    if (!isRecoverable(error, call)) throw error;
-    return [];
-  });
+  const recorded = await gitHost.pushes(pull.number, call).catch(fallBackTo([], call));
   const editors = new Set<string>();
   let before = destinationOf(ports.fleet, record);
   for (const { by, after: head } of pushesBetween(recorded, record.commit, pull.head)) {

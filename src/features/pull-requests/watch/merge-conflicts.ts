@@ -7,7 +7,7 @@
 
 import { LRUCache } from 'lru-cache';
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import type { CommitId } from '../../../core/names/names.ts';
 import type { Proposal } from '../../../core/ports/git-host.ts';
 import type { ProposalRecord } from '../../../workflows/proposals/proposal.ts';
@@ -50,10 +50,7 @@ export class MergeConflicts {
       return false;
     }
     if (this.#reports.get(pull.head)?.isConfirmed === true) return true;
-    return this.#confirm(record, pull, call).catch((error: unknown) => {
-      if (!isRecoverable(error, call)) throw error;
-      return false;
-    });
+    return this.#confirm(record, pull, call).catch(fallBackTo(false, call));
   }
 
   async #confirm(record: ProposalRecord, pull: Proposal, call: Call): Promise<boolean> {

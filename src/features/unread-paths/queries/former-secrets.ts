@@ -10,7 +10,7 @@ import {
 import { findOtherHolders } from '../../../changes/delivery/other-holders.ts';
 import { formatWorkload } from '../../../changes/delivery/state.ts';
 import type { Holder } from '../../../changes/verdict/inventory.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { isNameOf, locateName, nameInView, noFocus } from '../../../core/names/locate.ts';
 import {
   formatObjectName,
@@ -151,10 +151,9 @@ async function hasOnlyKnownReaders(mounts: readonly UnreadInMount[], target: str
 async function searchSecrets(context: CommandContext, secrets: readonly ObjectName[]): Promise<Search> {
   const searches = uniqueBy(secrets, formatObjectName).flatMap((secret) =>
     [findWorkloads, findOtherUsers, findReferrers].map((search) =>
-      search(context, { ...secret, keys: undefined }).catch((error: unknown): Search => {
-        if (!isRecoverable(error, context.call)) throw error;
-        return { users: [], isComplete: false };
-      }),
+      search(context, { ...secret, keys: undefined }).catch(
+        fallBackTo({ users: [], isComplete: false }, context.call),
+      ),
     ),
   );
   const all = await Promise.all(searches);

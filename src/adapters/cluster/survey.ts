@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo, isRecoverable } from '../../core/async/interruption.ts';
 import { untilAborted } from '../../core/async/promises.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log.ts';
@@ -116,9 +116,7 @@ export function openSurveyor(options: SurveyOptions): Surveyor {
     isRunning: (deployment, call) => isRunning(api, deployment, call),
     installedBot: (call) => findInstalledBot(send, call),
     async uidOf(where, call) {
-      const object = await api.get(where, 'identifying the cluster', call).catch((error: unknown) => {
-        if (!isRecoverable(error, call)) throw error;
-      });
+      const object = await api.get(where, 'identifying the cluster', call).catch(fallBackTo(undefined, call));
       return Identified.safeParse(object).data?.metadata.uid;
     },
     isAllowed(verb, { kind, namespace, name }, call) {

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import { pollUntilDeadline } from '../../core/async/poll.ts';
 import { ChatelaineError, isTransient } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
@@ -186,8 +186,6 @@ export async function isUnwritten(
   // Vault may still apply a write that it hasn't answered, whatever its metadata says now.
   if (reason === 'write-unanswered') return false;
   if (isReported) return true;
-  const metadata = await vault.metadata(path, call).catch((error: unknown) => {
-    if (!isRecoverable(error, call)) throw error;
-  });
+  const metadata = await vault.metadata(path, call).catch(fallBackTo(undefined, call));
   return metadata?.currentVersion === current;
 }

@@ -3,7 +3,7 @@
 import pLimit from 'p-limit';
 import type { KubernetesAdapter } from '../../adapters/cluster/connect.ts';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo, isRecoverable } from '../../core/async/interruption.ts';
 import { type Clock, systemClock } from '../../core/clock.ts';
 import { formatObjectName, type KeyName, type ObjectName, type VaultPath } from '../../core/names/names.ts';
 import { type DoctorCheck, type Finding, findingsFor } from '../../core/ports/doctor.ts';
@@ -117,11 +117,8 @@ async function checkAmbiguousPaths(
 ): Promise<readonly Finding[]> {
   const found = await pLimit(8).map(paths, async (each) => {
     const { entry, written, readAs, mount, path, key } = each;
-    const keys = await vault.keys(path, call).catch((error: unknown): readonly KeyName[] => {
-      if (!isRecoverable(error, call)) throw error;
-      // If Vault is unavailable, the check of the item itself says so.
-      return [];
-    });
+    // If Vault is unavailable, the check of the item itself says so.
+    const keys = await vault.keys(path, call).catch(fallBackTo<readonly KeyName[]>([], call));
     if (!keys.includes(key)) return [];
     const evidence = `Chatelaine reads it as ${readAs}, but ${mount}/${path} has a key ${key}`;
     return [

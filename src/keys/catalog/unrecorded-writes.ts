@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo, isRecoverable } from '../../core/async/interruption.ts';
 import { StoredActor, VaultPath } from '../../core/names/names.ts';
 import type { RecordKind, RecordStore, StoredRecord } from '../../engine/records/records.ts';
 import { isFromTerminal } from '../../engine/records/signature.ts';
@@ -60,11 +60,6 @@ export async function forgetDeliveredWrites(
   for (const each of (await readUnrecordedWrites(records, catalog, call)).unrecorded) {
     const metadata = catalog.paths.find(({ path }) => path === each.record.path)?.facts.metadata;
     if (metadata === undefined || (pathStateOf(metadata).delivered ?? 0) < each.record.version) continue;
-    await records
-      .of(unrecordedWrites)
-      .forget(each, call)
-      .catch((error: unknown) => {
-        if (!isRecoverable(error, call)) throw error;
-      });
+    await records.of(unrecordedWrites).forget(each, call).catch(fallBackTo(undefined, call));
   }
 }

@@ -1,7 +1,7 @@
 /** Announces freezes and thaws in the alerts channel, wherever they were requested. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import { waitUntil } from '../../core/async/poll.ts';
 import type { Card } from '../../core/cards/card.ts';
 import type { Clock } from '../../core/clock.ts';
@@ -75,12 +75,9 @@ export async function waitForAnnouncement(
     (await announcements.read(context.call)).some(
       ({ key, shown }) => key === keyOf(freeze) && shown['channel'] === channel,
     );
-  try {
-    return await waitUntil(context, { intervalMs: 500, timeoutMs: 2 * defaultIntervalMs }, isAnnounced);
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    return false;
-  }
+  return await waitUntil(context, { intervalMs: 500, timeoutMs: 2 * defaultIntervalMs }, isAnnounced).catch(
+    fallBackTo(false, context.call),
+  );
 }
 
 const unreadableKey = 'unreadable';

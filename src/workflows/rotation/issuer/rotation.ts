@@ -21,7 +21,7 @@ import { recordVersion } from '../../../changes/write/record.ts';
 import { recordAuthor } from '../../../changes/write/record-version.ts';
 import { changeOfVersion, touchedByVersion, versionFacts } from '../../../changes/write/state.ts';
 import { trackValues } from '../../../changes/write/track-values.ts';
-import { isRecoverable, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
+import { fallBackTo, isRecoverable, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import type { KeyName } from '../../../core/names/names.ts';
 import { narrowContext } from '../../../engine/child.ts';
 import type { StepContext } from '../../../engine/operation.ts';
@@ -90,9 +90,7 @@ async function replace(context: Context): Promise<void> {
   const { revokesFirst, write } = context.state;
   if (revokesFirst !== true || write.version === undefined) return;
   // The apps need the new credential in any case, and the last step tries again.
-  await revokeReplaced(context, write.version, 'first').catch((error: unknown) => {
-    if (!isRecoverable(error, context.call)) throw error;
-  });
+  await revokeReplaced(context, write.version, 'first').catch(fallBackTo(undefined, context.call));
 }
 
 function replaceLogin(context: Context): Promise<void> {

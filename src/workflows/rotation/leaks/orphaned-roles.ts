@@ -1,7 +1,7 @@
 /** Finds the leaked passwords of static roles that no ExternalSecret reads any more. */
 
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { RoleName, VaultMount } from '../../../core/names/names.ts';
 import { otherVaultName } from '../../../core/ports/fleet.ts';
 import type { StaticRole } from '../../../core/ports/vault.ts';
@@ -21,10 +21,7 @@ export async function findOrphanedRoles(
     const views = mountViews(fleet).filter(({ view }) => otherVaultName(fleet, view) === leak.vault);
     if (role === undefined || views.some(({ cluster }) => !cluster.health().ready)) continue;
     if (views.some(({ secretSync }) => secretSync.readersOfRole(role).length > 0)) continue;
-    const status = await views[0]?.vault.staticRole(role, call).catch((error: unknown) => {
-      if (!isRecoverable(error, call)) throw error;
-      return undefined;
-    });
+    const status = await views[0]?.vault.staticRole(role, call).catch(fallBackTo(undefined, call));
     if (status === undefined || hasLeakedPassword(leak, status)) found.push(leak);
   }
   return found;

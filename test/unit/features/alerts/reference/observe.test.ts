@@ -252,3 +252,15 @@ test('an earlier release’s guess stays open while the pod waits, and then ends
   world.unready.pop();
   expect(await world.after(1, 5)).toMatchObject([{ endedAt: expect.any(String) }]);
 });
+
+test('a mount whose cache isn’t ready doesn’t hold up another’s alert', async () => {
+  const world = open();
+  const cluster = new FakeCluster();
+  cluster.add(externalSecret('home/shop', ['home/shop#OLD']));
+  world.earlier.push({
+    cluster: { health: () => ({ ready: false }) },
+    secretSync: cluster,
+    workloads: cluster,
+  });
+  expect(await world.after(0, 1)).toHaveLength(1);
+});

@@ -20,7 +20,7 @@ export interface Failure {
 const homelabsPerBot = 10;
 
 /** A bot mostly waits, so several share the CPU. */
-const botsAtOnce = 4;
+const botsAtOnce = 2;
 
 export async function judge(
   homelabs: readonly Homelab[],

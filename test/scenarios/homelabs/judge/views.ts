@@ -79,6 +79,9 @@ function causeOf(app: App, truth: Truth, namespace: string): Cause | undefined {
       ? { kind: 'a failing sync', names: [has(`${namespace}/${app.name}`)] }
       : { kind: 'a wrong store', names: [(line) => new RegExp(`Store\\W+(\\S+/)?${store}\\b`).test(line)] };
   }
+  // With `deletionPolicy: Delete`, a sync that finds nothing deletes the Secret, and is Ready.
+  if (lacks.some(({ secret, key }) => key === undefined && truth.targets.includes(secret)))
+    return { kind: 'a Secret that wasn’t made', names: [(line) => /\bSecret\b/.test(line)] };
   const [lack] = lacks;
   if (lack !== undefined) {
     const what = lack.key === undefined ? 'Secret' : lack.by === 'subPath' ? 'subPath' : 'key';

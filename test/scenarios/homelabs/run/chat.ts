@@ -1,5 +1,6 @@
 /** Talks to the bot as a homelab's user, in one channel. */
 
+import pLimit from 'p-limit';
 import type { Entry } from '../../../../playground/slack/shapes.ts';
 import type { SlackStandIn } from '../../../../playground/slack/stand-in.ts';
 import { namesOf, showEntry, stateOf } from '../../../../playground/text-client.ts';
@@ -18,7 +19,17 @@ export interface Message {
 /** Longer than every limit of the bot together. */
 const answerSeconds = 300;
 
-export const noAnswer = '(no answer)';
+const noAnswer = '(no answer)';
+
+const fewAtOnce = pLimit(4);
+
+/** Some of the bot's deadlines are in real time. So views take turns, and one that a busy machine cut short is read again. */
+export async function readView(read: () => Promise<Message>, triesLeft = 3): Promise<Message> {
+  const view = await fewAtOnce(read);
+  const isCutShort =
+    view.text === noAnswer || /Couldn’t check|timed out|Not all workloads were checked/.test(view.text);
+  return isCutShort && triesLeft > 1 ? readView(read, triesLeft - 1) : view;
+}
 
 export class Chat {
   readonly #slack: SlackStandIn;

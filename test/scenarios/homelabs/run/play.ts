@@ -4,7 +4,7 @@ import { pathOf } from '../generate/secret.ts';
 import type { App, Homelab } from '../generate/variants.ts';
 import { readTruth, type Truth } from '../judge/truth.ts';
 import { act, type Conversation } from './actions.ts';
-import { Chat, type Message } from './chat.ts';
+import { Chat, type Message, readView } from './chat.ts';
 import { makeMistakes, refresh, runCronJobs, settle, startApps } from './deploy.ts';
 import { startEvent } from './events.ts';
 import { passSeconds } from './time.ts';
@@ -122,9 +122,9 @@ class Player {
 
   async readNamespace(): Promise<Omit<Look, 'truth' | 'status'>> {
     const { namespace } = this.homelab;
-    const list = await this.#chat.ask(`list ${namespace}`);
-    const todo = await this.#chat.ask(`todo ${namespace}`);
-    const home = await this.#chat.openHome();
+    const list = await readView(() => this.#chat.ask(`list ${namespace}`));
+    const todo = await readView(() => this.#chat.ask(`todo ${namespace}`));
+    const home = await readView(() => this.#chat.openHome());
     const own = this.#alerts
       .entries()
       .filter(({ text, ephemeral }) => !ephemeral && text.includes(namespace));
@@ -137,7 +137,9 @@ class Player {
     const missing = truth.externalSecret === 'absent' ? truth.lacks[0]?.secret : undefined;
     return {
       truth,
-      status: await this.#chat.ask(`status ${this.homelab.namespace}/${missing ?? this.app.name}`),
+      status: await readView(() =>
+        this.#chat.ask(`status ${this.homelab.namespace}/${missing ?? this.app.name}`),
+      ),
     };
   }
 

@@ -23,11 +23,7 @@ const isNotGenerated = (): boolean => false;
 /** Whether only the Secret itself shows which keys it has. */
 function hasUnnamedKeys({ policy, reads, template }: App): boolean {
   const passesKeysOn = template === 'none' || template === 'merge policy';
-  return (
-    policy === 'Merge' ||
-    policy === 'Orphan' ||
-    (passesKeysOn && (reads === 'find' || reads === 'second store'))
-  );
+  return policy === 'Merge' || policy === 'Orphan' || (passesKeysOn && reads === 'second store');
 }
 
 export const blindSpots: readonly BlindSpot[] = [
@@ -36,16 +32,17 @@ export const blindSpots: readonly BlindSpot[] = [
     hides: isNotGenerated,
   },
   {
-    sentence: 'A namespace without an ExternalSecret',
-    hides: ({ truth }) => truth.targets.length === 0,
+    sentence: 'A namespace in which no ExternalSecret names a path in Vault',
+    hides: ({ truth }) => !truth.namesPath,
   },
   {
     sentence: "A Secret that no ExternalSecret makes, until a container's status names it",
     hides: ({ lack, truth }) => lack?.isStuck === false && !truth.targets.includes(lack.secret),
   },
   {
-    sentence: 'Keys from `find`, another store or another writer, likewise',
-    hides: ({ lack, app }) => lack?.isStuck === false && lack.key !== undefined && hasUnnamedKeys(app),
+    sentence: 'Likewise, keys from another store or writer, and all that `find` reads',
+    hides: ({ lack, app }) =>
+      lack?.isStuck !== true && (app.reads === 'find' || (lack?.key !== undefined && hasUnnamedKeys(app))),
   },
   {
     sentence: 'Whether a template should use an extracted key',

@@ -50,6 +50,7 @@ function isRefusal({ text, state }: Message): boolean {
 /** Changing a healthy app's key is green, and asks nothing about the manifests, except about a mounted file. */
 export function ruleD({ app, first, last, action, ending }: Story): readonly string[] {
   if (action === undefined || app.newValue === 'bad' || !isHealthy(app, first.truth)) return [];
+  if (!canKnow({ app, truth: first.truth })) return [];
   const { questions, result } = action;
   const isGreen = result.state === 'success';
   return found({

@@ -2,6 +2,7 @@
 
 import type { KubeObject } from '../../../../playground/kubernetes/api/kube-object.ts';
 import type { KubernetesStandIn } from '../../../../playground/kubernetes/stand-in.ts';
+import { vaultStore } from '../generate/objects.ts';
 import { pathOf, secretNameOf } from '../generate/secret.ts';
 import type { App } from '../generate/variants.ts';
 import { workloadNamesOf } from '../generate/workloads.ts';
@@ -23,6 +24,8 @@ export interface Truth {
   readonly externalSecret: 'ready' | 'failing' | 'absent';
   /** The Secrets that the namespace's ExternalSecrets are to make. */
   readonly targets: readonly string[];
+  /** Whether one of them names a path in Vault, through the right store. */
+  readonly namesPath: boolean;
   /** Leaves out the workloads that start no pods. */
   readonly lacks: readonly Lack[];
   /** The keys of the app's path whose newest value isn't in its Secret. */
@@ -76,12 +79,18 @@ export function readTruth(
     targets: kubernetes
       .objects('ExternalSecret', namespace)
       .map(({ spec, metadata }) => spec.target?.name ?? metadata.name),
+    namesPath: kubernetes.objects('ExternalSecret', namespace).some(namesPath),
     lacks: active.flatMap((each) => lacksOf(kubernetes, each, podsOf(each))),
     undelivered: Object.keys(newest).filter((key) => !content.some((each) => each.includes(newest[key]))),
     isServing: active.every((each) => each.kind === 'CronJob' || podsOf(each).some(isReady)),
     isCalm: workloads.flatMap(podsOf).every((pod) => isReady(pod) || pod.status?.phase === 'Succeeded'),
     stale: workloads.flatMap(({ metadata }) => staleIn(kubernetes, namespace, metadata.name, replaced)),
   };
+}
+
+function namesPath({ spec: { secretStoreRef, data = [], dataFrom = [] } }: KubeObject): boolean {
+  const isVault = secretStoreRef.name === vaultStore.name && secretStoreRef.kind === vaultStore.kind;
+  return isVault && (data.length > 0 || dataFrom.some(({ extract }) => extract !== undefined));
 }
 
 function isReady({ status }: KubeObject): boolean {

@@ -75,6 +75,7 @@ function causeOf(app: App, truth: Truth, namespace: string): Cause | undefined {
   const lacking = lacks.map(({ secret, key }) => (key ? has(key) : (line) => namesSecret(line, secret)));
   if (truth.externalSecret === 'failing') {
     const store = { 'store name': wrongStore, 'store kind': 'vault' }[app.mistake];
+    if (store === undefined && !canKnow({ app, truth })) return undefined;
     return store === undefined
       ? { kind: 'a failing sync', names: [has(`${namespace}/${app.name}`)] }
       : { kind: 'a wrong store', names: [(line) => new RegExp(`Store\\W+(\\S+/)?${store}\\b`).test(line)] };
@@ -108,6 +109,8 @@ export function ruleB(story: Story): readonly string[] {
       todo: about(look.todo),
       Home: about(look.home),
     });
+    const cannotTell = look.status.state === 'info' && !canKnow({ app, truth: look.truth });
+    if (cannotTell) views.shift();
     const silent = cause.names
       .map((names) => views.filter(([, lines]) => !lines.some(names)).map(([view]) => view))
       .reduce((fewest, each) => (each.length < fewest.length ? each : fewest));

@@ -63,9 +63,13 @@ export class Chat {
     return this.reread(message);
   }
 
-  ask(line: string): Promise<Message> {
+  /** The bot gives Slack two real seconds to confirm the user, and otherwise does nothing. */
+  async ask(line: string, triesLeft = 3): Promise<Message> {
     const text = `/secret ${line}`;
-    return this.answerTo(text, () => this.#slack.say({ user: this.#user, channel: this.#channel, text }));
+    const answer = await this.answerTo(text, () =>
+      this.#slack.say({ user: this.#user, channel: this.#channel, text }),
+    );
+    return answer.text.includes('(no_answer)') && triesLeft > 1 ? this.ask(line, triesLeft - 1) : answer;
   }
 
   press({ entry, origin }: Message, label: string): Promise<Message> {

@@ -33,16 +33,17 @@ function contentsOfApp(namespace: string, app: App): Contents {
     all.push(extracted('postgres', `${namespace}/postgres`, 'POSTGRES_PASSWORD'));
     envFrom.push({ secretRef: { name: `${name}-postgres` } });
   }
-  // A backup operator reads this Secret, so no pod uses it.
-  if (neighbour.endsWith('backup')) all.push(extracted('backup', `${namespace}/backups`, 'REPOSITORY_TOKEN'));
   const isForeign = neighbour.startsWith('foreign Secret');
+  // A backup operator reads this Secret, so no pod uses it.
+  if (neighbour.endsWith('backup'))
+    all.push(extracted(isForeign ? 'config-backup' : 'backup', `${namespace}/backups`, 'REPOSITORY_TOKEN'));
   if (isForeign)
-    all.push({ objects: [plainSecret(namespace, `${name}-backend`, { 'ca.crt': 'ca' })], vault: {} });
+    all.push({ objects: [plainSecret(namespace, `${name}-config`, { 'ca.crt': 'ca' })], vault: {} });
   const others: References = {
     envFrom,
     ...(isForeign && {
-      volumes: [{ name: 'backend', secret: { secretName: `${name}-backend` } }],
-      volumeMounts: [{ name: 'backend', mountPath: '/backend' }],
+      volumes: [{ name: 'config', secret: { secretName: `${name}-config` } }],
+      volumeMounts: [{ name: 'config', mountPath: '/config' }],
     }),
   };
   return combine([...all, { objects: workloadsOf(namespace, app, secret.keys, others), vault: {} }]);

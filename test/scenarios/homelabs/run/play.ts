@@ -156,7 +156,7 @@ class Player {
 
   /** A button that changes something outdates the others, so only the first of those is pressed. */
   async pressButtons({ first, last = first, ending }: Story): Promise<readonly Message[]> {
-    const own = new RegExp(`${this.homelab.namespace}/${this.app.name}(?!-backup)`);
+    const own = new RegExp(`${this.homelab.namespace}/${this.app.name}(?!\\S*-backup)`);
     const offers = [
       ...last.alerts.filter(({ text }) => own.test(text.split('\n')[0])).map((each) => [this.#alerts, each]),
       ...[...ending.slice(0, 1), last.status].map((each) => [this.#chat, each]),

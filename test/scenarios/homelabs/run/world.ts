@@ -88,7 +88,7 @@ export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
       paths: [`${namespace}/**`],
     })),
     groups: { 'platform-admins': [people.admin] },
-    alerts: { channel: alertsChannel, failingSeconds: 8, pollSeconds: 60 },
+    alerts: { channel: alertsChannel, failingSeconds: 6, pollSeconds: 2 },
     limits: { pauseSeconds: 0, syncSeconds: 30, rolloutSeconds: 40, settleSeconds: 3, watchSeconds: 60 },
     operations: { leaseSeconds: 120 },
   };

@@ -22,6 +22,7 @@ import { loginChecks } from './logins/checks.ts';
 import { passwordFiles } from './logins/password-files.ts';
 import { replacedPasswords } from './logins/replace.ts';
 import { startLogins } from './logins/scenario.ts';
+import { references } from './references.ts';
 import { reinstalledBot } from './reinstalled-bot.ts';
 import { rollbacks } from './rollbacks.ts';
 import { useBot } from './scenario.ts';
@@ -39,6 +40,7 @@ describe.concurrent('on real pods', () => {
   firstValuesByCommand();
   healthyApps();
   failingApps();
+  references();
 });
 
 describe.concurrent('on real pods, with login checks', () => {

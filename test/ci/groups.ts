@@ -29,7 +29,7 @@ export const groups: Readonly<Record<string, Group>> = {
       '{manifests/external-secrets,playground/kubernetes}/**',
     ],
     tests: [
-      'real/{annotations-only,contracts,differential,helm-templates,kubernetes-contract,shared-cluster/all}',
+      'real/{annotations-only,contracts,differential,helm-templates,homelabs,kubernetes-contract,shared-cluster/all}',
       'scenarios/contract/{cert-manager,cluster,external-secrets,kubernetes}/*',
       'scenarios/playground/{external-secrets-differential,kubernetes/*}',
       'unit/adapters/{admission,clients/kubernetes,cluster,external-secrets,other-holders}/**',

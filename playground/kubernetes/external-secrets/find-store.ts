@@ -61,6 +61,9 @@ function allowsNamespace({ spec }: KubeObject, namespace: KubeObject | undefined
 }
 
 export function vaultOf(object: KubeObject): VaultStore {
+  const kubernetes = valueAt(object, 'spec', 'provider', 'kubernetes');
+  if (kubernetes !== undefined)
+    return { server: '', remoteNamespace: textAt(kubernetes, 'remoteNamespace') ?? 'default' };
   const openBao = valueAt(object, 'spec', 'provider', 'openBao');
   const provider = openBao ?? valueAt(object, 'spec', 'provider', 'vault');
   const server = textAt(provider, 'server') ?? '';

@@ -14,6 +14,7 @@ import { WorkQueue } from '../work-queue.ts';
 import { runClusterExternalSecrets } from './cluster-external-secrets.ts';
 import { EventRecorder } from './events.ts';
 import { findStore, type StoreRef } from './find-store.ts';
+import { readerOfSecrets } from './kubernetes-provider.ts';
 import type { OperatorContext } from './operator-context.ts';
 import { VaultReader } from './provider.ts';
 import {
@@ -110,8 +111,12 @@ function isStarted(started: StartedReconcile | Requeue): started is StartedRecon
 }
 
 function reconcilerOf({ api, events, now, vault, faults }: OperatorContext): Reconciler {
-  const readerOf = (namespace: string) => (ref: StoreRef) =>
-    new VaultReader(vault, findStore(api.store, ref, namespace), faults.storeDenied);
+  const readerOf = (namespace: string) => (ref: StoreRef) => {
+    const found = findStore(api.store, ref, namespace);
+    return found.remoteNamespace === undefined
+      ? new VaultReader(vault, found, faults.storeDenied)
+      : readerOfSecrets(api.store, found.remoteNamespace);
+  };
   return { api, events, now, readerOf, faults };
 }
 

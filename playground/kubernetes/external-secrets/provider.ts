@@ -181,4 +181,6 @@ export interface VaultStore {
   readonly version?: string | undefined;
   /** Set for the `openBao` provider, which uses each key as written. */
   readonly isOpenBao?: true;
+  /** Set for the `kubernetes` provider, which reads this namespace's Secrets instead of Vault. */
+  readonly remoteNamespace?: string;
 }

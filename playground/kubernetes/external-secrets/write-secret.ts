@@ -2,7 +2,7 @@
 
 import { parseDocument } from 'yaml';
 import { z } from 'zod';
-import { type KubeObject, type Manifest, sameJson, textAt } from '../api/kube-object.ts';
+import { type KubeObject, type Manifest, objectAt, sameJson, textAt } from '../api/kube-object.ts';
 import type { ObjectApi } from '../api/object-api.ts';
 import { typeOfKind } from '../api/resource-types.ts';
 import { type EventRecorder, operatorCaller } from './events.ts';
@@ -140,6 +140,7 @@ function renderSecret(
       namespace: source.metadata.namespace ?? '',
       labels: { ...content.labels, ...ownerLabel(source, target.creationPolicy), [managed]: 'true' },
       annotations: { ...content.annotations, [hashAnnotation]: dataHash(content.data) },
+      ...(content.managedFields && { managedFields: content.managedFields }),
       ...(target.creationPolicy === 'Owner' ? { ownerReferences: [ownerReference(source)] } : {}),
     },
     type: content.type,
@@ -153,6 +154,7 @@ interface Content {
   readonly annotations: Readonly<Record<string, string>>;
   readonly type: string;
   readonly data: Readonly<Record<string, string>>;
+  readonly managedFields?: KubeObject['metadata']['managedFields'];
 }
 
 function keptContent(existing: KubeObject): Content {
@@ -170,11 +172,35 @@ function newContent(
   const own = ownMetadata(source, spec);
   const labels: Record<string, string> = { ...kept?.labels, ...own.labels };
   delete labels[createdBy];
+  const data = renderData(spec, values);
   return {
     labels,
     annotations: { ...kept?.annotations, ...own.annotations },
     type: spec.target.template?.type ?? kept?.type ?? 'Opaque',
-    data: renderData(spec, values, kept?.data ?? {}),
+    ...(spec.target.creationPolicy === 'Merge' ? mergeData(source, data, existing) : { data }),
+  };
+}
+
+/** A merge keeps the keys of others, but removes those that this ExternalSecret wrote before and no longer has. */
+function mergeData(
+  source: KubeObject,
+  data: Content['data'],
+  existing: KubeObject | undefined,
+): Pick<Content, 'data' | 'managedFields'> {
+  const manager = `externalsecrets.external-secrets.io/${source.metadata.name}`;
+  const entries = existing?.metadata.managedFields ?? [];
+  const owned = objectAt(entries.find((each) => each['manager'] === manager)?.['fieldsV1'], 'f:data');
+  const others = Object.fromEntries(
+    Object.entries(existing?.data ?? {}).filter(([key]) => !(`f:${key}` in owned)),
+  );
+  const written = Object.keys(data).filter((key) => others[key] !== data[key]);
+  const fieldsV1 = { 'f:data': Object.fromEntries(written.map((key) => [`f:${key}`, {}])) };
+  return {
+    data: { ...others, ...data },
+    managedFields: [
+      ...entries.filter((each) => each['manager'] !== manager),
+      { manager, operation: 'Update', fieldsV1 },
+    ],
   };
 }
 
@@ -200,12 +226,8 @@ function ownerReference({ apiVersion, kind, metadata }: KubeObject) {
   return { apiVersion, kind, name, uid, controller: true, blockOwnerDeletion: true };
 }
 
-function renderData(
-  { target }: ExternalSecretSpec,
-  values: Values,
-  existing: Readonly<Record<string, string>>,
-): Readonly<Record<string, string>> {
-  const data: Record<string, string> = target.creationPolicy === 'Merge' ? { ...existing } : {};
+function renderData({ target }: ExternalSecretSpec, values: Values): Readonly<Record<string, string>> {
+  const data: Record<string, string> = {};
   const templates = Object.entries(target.template?.data ?? {});
   const literals = renderLiterals(target, values);
   if (templates.length + literals.length === 0 || target.template?.mergePolicy === 'Merge') {

@@ -392,6 +392,15 @@ const unverifiable: readonly SyncCase[] = [
     acts: [{ write: second, force: 'proven', ready: synced, data: { own: 'kept', 'api-key': 'second' } }],
   },
   {
+    what: 'removes a key that it merged into a Secret, once Vault no longer has it',
+    spec: (name) => ({
+      ...readingFrom({ extract: { key: `contract/${name}` } }),
+      target: { creationPolicy: 'Merge', name: 'release' },
+    }),
+    begins: { ready: synced, data: { own: 'kept', ...first, other: 'sibling' } },
+    acts: [{ write: first, force: 'proven', ready: synced, data: { own: 'kept', ...first } }],
+  },
+  {
     what: 'deletes the Secret with deletionPolicy Delete, and calls it Ready',
     spec: () => ({ target: { deletionPolicy: 'Delete' } }),
     begins: { ready: synced, data: first },

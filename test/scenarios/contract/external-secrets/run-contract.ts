@@ -209,7 +209,7 @@ export function runSyncContract(title: string, getServer: () => SyncServer): voi
         kind: 'Namespace',
         metadata: { name: namespace },
       });
-      for (const name of ['chart', 'by-hand']) {
+      for (const name of ['chart', 'release', 'by-hand']) {
         await put(secrets, {
           apiVersion: 'v1',
           kind: 'Secret',

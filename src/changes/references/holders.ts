@@ -43,7 +43,7 @@ interface Unreached {
   readonly problem?: string;
 }
 
-/** The workloads that name a written key, but don't get it. It only asks Vault if the path's other keys could supply one. */
+/** The workloads that may need a written value, but don't get it. It only asks Vault if the path's other keys could supply one. */
 export async function findUnreached(ports: Ports, write: VaultWrite): Promise<Unreached> {
   const missing = unreachedWith(ports, { ...write, tree: write.tree ?? new Map() });
   if (write.tree !== undefined || missing.length === 0) return { missing };
@@ -64,16 +64,19 @@ function unreachedWith(
   const keysAt: KeysAt = (each) => (each === path ? after : undefined);
   return ports.secretSync.readersOf(path).flatMap((reader) =>
     findMissingReferences(ports, reader, keysAt).flatMap((found) => {
-      const names = written.flatMap((key) => [
-        key,
-        ...reader.reads
+      const supplied = written.flatMap((key) =>
+        reader.reads
           .filter((read) => read.path === path && maySupply(read, key))
           .map(({ secretKey, prefix = '' }) => secretKey ?? `${prefix}${key}`),
-      ]);
-      const lost =
-        found.cause === 'emptied' ? ports.secretSync.secretContents(reader, keysAt).emptied : undefined;
-      if (lost?.inputs.some((name) => names.includes(name))) return found;
-      const keys = found.keys.filter((key) => names.includes(key));
+      );
+      const { readKeys, emptied } = ports.secretSync.secretContents(reader, keysAt);
+      const mayHoldValue = (key: string): boolean => {
+        if (found.cause === 'emptied') return supplied.some((name) => emptied?.inputs.includes(name));
+        // A key that isn't named after another value may have had this one under an earlier spec.
+        const isOther = found.cause === 'not-in-vault' || [...readKeys, ...(after ?? [])].includes(key);
+        return !isOther && supplied.length > 0 && found.workload.ready > 0;
+      };
+      const keys = found.keys.filter((key) => [...written, ...supplied].includes(key) || mayHoldValue(key));
       return keys.length === 0 ? [] : { ...found, keys };
     }),
   );

@@ -158,13 +158,17 @@ test('a pod only requires what the kubelet waits for', () => {
 });
 
 /** The real indexes, with one ExternalSecret and one workload. */
-function openApp(spec: object, pod: object, kind = 'Deployment', more = {}) {
+function openApp(spec: object, pod: object, kind = 'Deployment', more = {}, readyReplicas = 1) {
   const { index, secretContents } = open(spec);
   const workloads = new WorkloadIndex(index);
   const template = { spec: pod };
   const metadata = { ...name, uid: 'uid', resourceVersion: '1' };
   workloads.put(
-    readWorkload(kind, { metadata, spec: { template, jobTemplate: { spec: { template } }, ...more } }),
+    readWorkload(kind, {
+      metadata,
+      status: { readyReplicas },
+      spec: { template, jobTemplate: { spec: { template } }, ...more },
+    }),
   );
   const ports = {
     secretSync: { secretContents, readersOf: (path) => index.readersOf(path) },
@@ -268,6 +272,19 @@ test.each([
   expect(holders.map(({ reason }) => [reason.cause, reason.keys])).toEqual(
     Array(count).fill(['emptied', [line]]),
   );
+});
+
+const renamedFile = byName({ 'config.yml': '{{ .OLD }}{{ .USED }}' });
+
+test.each<[string, object, string, number, number]>([
+  ['a file that the template has renamed', renamedFile, 'config.yaml', 1, 1],
+  ['that file, without a ready pod', renamedFile, 'config.yaml', 0, 0],
+  ['another value that the template leaves out', renamedFile, 'USED', 1, 0],
+  ['a key that Vault lacks', extract(), 'NEW', 1, 0],
+  ['a key of an ExternalSecret that doesn’t read the value', { data: [entry('USED')] }, 'NEW', 1, 0],
+])('whether a change misses a workload that mounts %s', async (_, spec, subPath, ready, count) => {
+  const { ports } = openApp(spec, mounting({ subPath }), 'Deployment', {}, ready);
+  expect(await findUnreachedHolders(ports, { path: 'app/app', keys: ['OLD'] })).toHaveLength(count);
 });
 
 const silence = new ChatelaineError({

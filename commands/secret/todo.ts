@@ -16,7 +16,13 @@ import { joinCoverage } from '../../src/keys/catalog/read-cache.ts';
 import { freezeLines } from '../../src/workflows/freeze/status-lines.ts';
 import { mayWorkOn, nextActions } from '../../src/workflows/todo/actions.ts';
 import { appNotes, outdatedFacts, unexplainedFailures } from '../../src/workflows/todo/app-notes.ts';
-import { nothingChecked, noWorkCard, workCard, workLines } from '../../src/workflows/todo/cards.ts';
+import {
+  nothingChecked,
+  noWorkCard,
+  uncheckedPodLines,
+  workCard,
+  workLines,
+} from '../../src/workflows/todo/cards.ts';
 import type { WorkItem } from '../../src/workflows/todo/items.ts';
 import { workKinds } from '../../src/workflows/todo/kinds.ts';
 import { readVisibleObjectWork, workSourceOf } from '../../src/workflows/todo/open-work.ts';
@@ -95,10 +101,13 @@ export const todo = defineCommand({
       ? { state: 'info', title: count(items.length, 'dismissed item'), lines: workLines(items, now) }
       : openCard({ found: items, checked: all, gaps }, now);
     const apps = depth === 'all' ? lists : [];
-    const notes = appNotes(apps);
+    const notes = { ...appNotes(apps), ...(apps.length === 0 && { lines: uncheckedPodLines(lists) }) };
+    // A warning would change the exit code of a script that may not list pods.
+    const isUnsure = !dismissed && card.state === 'info' && uncheckedPodLines(lists).length > 0;
     return {
       card: {
         ...card,
+        ...(isUnsure && { title: 'Found no open items, but couldn’t check every app' }),
         lines: [
           ...(card.lines ?? []),
           ...crashLines(apps, namespace),
@@ -122,7 +131,7 @@ export const todo = defineCommand({
   },
 });
 
-/** Nothing shows that a value is the cause, so these are no items. */
+/** Nothing shows that a value is the cause, so these aren't items. */
 function crashLines(overviews: readonly Overview[], namespace: string | undefined): readonly Text[] {
   const names = unexplainedFailures(overviews).map(({ workload }) => formatWorkload(workload));
   if (names.length === 0) return [];

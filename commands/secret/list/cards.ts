@@ -24,7 +24,7 @@ import { describePolicyStart } from '../../../src/workflows/rotation/schedule/po
 import { appNotes, distinctWorkloads, unexplainedFailures } from '../../../src/workflows/todo/app-notes.ts';
 import { workLines } from '../../../src/workflows/todo/cards.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
-import { kindsOfWork, type WorkKind } from '../../../src/workflows/todo/kinds.ts';
+import { kindsOfWork } from '../../../src/workflows/todo/kinds.ts';
 import { distinctProblems } from '../../../src/workflows/todo/problems.ts';
 import { activeFilters, matches } from './entries.ts';
 import { type Listing, overdueIn } from './listing.ts';
@@ -204,8 +204,6 @@ function syncSummary(listing: Listing): string {
   return all.length === 2 ? `Both ${noun}s${where} are Ready` : `All ${secrets} are Ready`;
 }
 
-const failingKinds: readonly WorkKind[] = ['sync-failing', 'key-missing'];
-
 const adjectives = {
   failing: 'failing',
   overdue: 'overdue',
@@ -214,7 +212,7 @@ const adjectives = {
 } as const;
 
 function summariseMatches(listing: Listing): Summary {
-  const { request, coverage, shown, work, now } = listing;
+  const { request, coverage, shown, now } = listing;
   const filters = [...(request.failing === true ? (['failing'] as const) : []), ...activeFilters(request)];
   const isOnlyOverdue = filters.every((each) => each === 'overdue');
   const overdue = request.overdue === true ? overdueIn(listing) : [];
@@ -222,20 +220,15 @@ function summariseMatches(listing: Listing): Summary {
   const adjective = listInProse(filters.map((each) => adjectives[each]));
   const isIncomplete = coverage.unread.size > 0;
   const none = `${isIncomplete ? 'Can’t tell whether any' : 'No'} ${noun}s are ${adjective}`;
-  const causes = request.failing === true ? work.filter(({ kind }) => failingKinds.includes(kind)) : [];
-  // A cause may belong to no listed secret.
-  const isNone = amount + causes.length === 0;
-  const some = `${count(amount, noun)} ${plural(amount, 'is', 'are')} ${adjective}`;
   return {
-    title: amount > 0 ? some : isNone ? none : 'Some apps don’t get their secrets',
+    title: amount === 0 ? none : `${count(amount, noun)} ${plural(amount, 'is', 'are')} ${adjective}`,
     lines: [
       ...overdue.map((each) => overdueLine(each, now)),
-      ...workLines(causes, now, maxWorkLines),
       ...(request.unmanaged === true
         ? ['This counts each secret with a key that has no rotation policy and no expiry date.']
         : []),
     ],
-    isWarning: isIncomplete || (!isNone && !isOnlyOverdue),
+    isWarning: isIncomplete || (amount > 0 && !isOnlyOverdue),
   };
 }
 

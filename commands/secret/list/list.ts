@@ -36,7 +36,8 @@ const schema = z.object({
   }),
   failing: z.boolean().optional().meta({
     title: 'Failing',
-    description: 'Only list secrets whose ExternalSecret is not Ready, or that a failing workload uses',
+    description:
+      'Only list secrets whose ExternalSecret is not Ready, or whose workload is failing or lacks a key',
   }),
   expiring: z.boolean().optional().meta({
     title: 'Expiring',

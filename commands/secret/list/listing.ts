@@ -68,7 +68,7 @@ export async function readListing(context: CommandContext, request: ListRequest)
     readHealth(context, isAboutApps ? sources : { ...sources, mounts: [] }),
     ...sources.mounts.map(async ({ context, ...scope }) => {
       const survey = await surveyApps(context, isAboutApps ? scope : { ...scope, secrets: [] }, 'all');
-      return { context, survey: isOnlyFailing ? onlyFailing(context, survey) : { ...survey, ...scope } };
+      return { context, survey: isOnlyFailing ? onlySuspects(context, survey) : { ...survey, ...scope } };
     }),
   ]);
   const mayBePartial =
@@ -84,7 +84,9 @@ export async function readListing(context: CommandContext, request: ListRequest)
   const failing = new Set(
     catalogs.flatMap((each) => each.failing).map(({ reader }) => formatObjectName(reader)),
   );
-  const entries = entriesOf(catalogs);
+  const isFailing = ({ name, secret, work }: Entry): boolean =>
+    secret.ready.status !== 'True' || failing.has(name) || work.some(({ unmet }) => unmet);
+  const entries = entriesOf(catalogs).filter((entry) => !isOnlyFailing || isFailing(entry));
   const matching = entries.filter((entry) => filters.every((filter) => matches(entry, filter)));
   const shown =
     request.sort === undefined ? problemsFirst(matching, failing) : sortBy(matching, sortKeys[request.sort]);
@@ -95,13 +97,11 @@ export async function readListing(context: CommandContext, request: ListRequest)
   return { ...sources, request, now, health, failing, catalogs, coverage, entries, shown, work };
 }
 
-/** Narrows the survey before Vault is asked about its secrets. */
-function onlyFailing(context: CommandContext, survey: AppSurvey): AppSurvey {
+/** Keeps the secrets that may be failing, so that Vault isn't asked about the others. */
+function onlySuspects(context: CommandContext, survey: AppSurvey): AppSurvey {
   const broken = new Set([
     ...findFailing(context, survey).map(({ reader }) => reader),
-    ...findUnmet(context, survey, () => undefined).flatMap(({ isStuck, readers }) =>
-      isStuck ? readers : [],
-    ),
+    ...findUnmet(context, survey, () => []).flatMap(({ readers }) => readers),
   ]);
   const isKept = (secret: SyncedSecret): boolean => secret.ready.status !== 'True' || broken.has(secret);
   const consumers = survey.consumers.filter(({ reader }) => isKept(reader));
@@ -123,7 +123,8 @@ async function readFromCaches(
       return [];
     });
   const overview = await readOverview({ ...source, readFailures }, survey, freshness);
-  return { ...overview, gaps: [...overview.gaps, ...gaps] };
+  // Without a signing key, no record can be read, and the list says that elsewhere.
+  return { ...overview, gaps: [...(context.noSigningKey === undefined ? overview.gaps : []), ...gaps] };
 }
 
 const sortKeys: Readonly<Record<(typeof sortOrders)[number], (entry: Entry) => string | undefined>> = {

@@ -1,6 +1,7 @@
 /** Looks at the apps of many secrets, with a bounded number of requests. */
 
 import type { Call } from '../../core/async/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import type { ObjectName } from '../../core/names/names.ts';
 import type { Pod } from '../../core/ports/pods.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
@@ -18,6 +19,7 @@ export interface AppScope {
 }
 
 export interface AppSurvey extends AppScope {
+  readonly at: number;
   /** A workload that uses several of the secrets is listed once for each. */
   readonly consumers: readonly Consumer[];
   /** In the secrets' namespaces, whichever Secrets they use. */
@@ -36,6 +38,7 @@ export interface SurveyContext {
   readonly workloads: Pick<Workloads, 'workloadsUsing' | 'unreadyWorkloads' | 'pods'>;
   /** Replaces `workloads.pods` for a caller that shares its lists. */
   readonly pods?: Workloads['pods'];
+  readonly clock: Clock;
   readonly call: Call;
 }
 
@@ -46,6 +49,9 @@ const maxNamespaces = 50;
 
 /** Otherwise, only this many workloads with unready pods are checked, with one request each. */
 const maxSuspects = 20;
+
+/** For a caller that can wait. */
+const maxUnready = 200;
 
 /** A list comes from caches, so it doesn't wait long for the API server. */
 const listTimeoutMs = 2_000;
@@ -71,18 +77,17 @@ export async function surveyApps(
     isSmall || ready < replicas ? 'suspects' : 'skipped',
   );
   const wanted = uniqueBy<WorkloadName>([...suspects, ...unready], formatWorkload);
-  const pods = await listPodsOf(
-    { workloads: context.pods ? { pods: context.pods } : workloads, call },
-    wanted.slice(0, maxSuspects + (isSmall ? suspects.length : 0)),
-    {
-      maxListsPerNamespace: isSmall ? 1 : maxSuspects,
-      ...(depth === 'all' && { timeoutMs: listTimeoutMs }),
-    },
-  );
+  const lister = { workloads: context.pods ? { pods: context.pods } : workloads, call };
+  const pods = await (depth === 'all'
+    ? listPodsOf(lister, wanted.slice(0, maxSuspects + (isSmall ? suspects.length : 0)), {
+        maxListsPerNamespace: isSmall ? 1 : maxSuspects,
+        timeoutMs: listTimeoutMs,
+      })
+    : listPodsOf(lister, wanted.slice(0, maxUnready)));
   const isUnchecked = (workload: WorkloadName): boolean => podsOf({ pods }, workload) === undefined;
   const unchecked = wanted.filter(isUnchecked).map(formatWorkload);
   const hasUncheckedApp = suspects.some(isUnchecked);
-  return { ...scope, consumers, unready, pods, unchecked, hasUncheckedApp, skipped };
+  return { ...scope, at: context.clock.now(), consumers, unready, pods, unchecked, hasUncheckedApp, skipped };
 }
 
 function isSmallEnough(workloads: readonly Workload[]): boolean {

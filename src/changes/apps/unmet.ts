@@ -2,11 +2,17 @@
 
 import { formatObjectName, type ObjectName, type ResourceName } from '../../core/names/names.ts';
 import type { KeysAt, SyncedSecret } from '../../core/ports/secret-sync.ts';
-import type { UnreadyWorkload } from '../../core/ports/workloads.ts';
+import { runsPods, type UnreadyWorkload } from '../../core/ports/workloads.ts';
 import { formatWorkload } from '../delivery/state.ts';
 import { findMissingReferences } from '../references/compare.ts';
 import { missingKeyReason } from '../references/holders.ts';
-import { findStuckReferences, hasSecret, type StuckPorts, type StuckReason } from '../references/stuck.ts';
+import {
+  findStuckReferences,
+  hasSecret,
+  lackedKeys,
+  type StuckPorts,
+  type StuckReason,
+} from '../references/stuck.ts';
 import { type AppSurvey, podsOf } from './survey.ts';
 
 export interface UnmetReference {
@@ -17,9 +23,16 @@ export interface UnmetReference {
   /** The surveyed secrets that this concerns. Empty if none makes that Secret, has a similar name, or serves the workload. */
   readonly readers: readonly SyncedSecret[];
   readonly reason: StuckReason | { readonly code: 'template-ignores-values' };
+  /** Empty if it is about the whole Secret. */
+  readonly keys: readonly string[];
   /** Set if a pod is waiting already. Otherwise the next one will. */
   readonly isStuck?: true;
+  /** Set if the workload should have a ready pod, and has none. */
+  readonly isDown?: boolean;
 }
+
+/** After a Secret's first sync, the kubelet needs a moment to try again. */
+const retryMs = 60_000;
 
 /** Leaves out the Secret of an ExternalSecret that isn't Ready, because that has a cause of its own. */
 export function findUnmet(ports: StuckPorts, survey: AppSurvey, keysAt: KeysAt): readonly UnmetReference[] {
@@ -31,6 +44,7 @@ export function findUnmet(ports: StuckPorts, survey: AppSurvey, keysAt: KeysAt):
       workload,
       secret: reader.targetSecret,
       readers: [reader],
+      keys: found.keys,
       reason: missingKeyReason(found),
     }));
   });
@@ -54,13 +68,7 @@ function findIgnored(
   if (!mayIgnore || ready.status !== 'True') return [];
   if (!secretSync.secretContents(reader, keysAt).ignoresValues) return [];
   const workload = { kind: 'ExternalSecret', namespace, name };
-  return [{ workload, secret, readers: [reader], reason: { code: 'template-ignores-values' } }];
-}
-
-/** Empty if it is about the whole Secret. */
-export function lackedKeys(reason: UnmetReference['reason']): readonly string[] {
-  if (reason.code === 'key-not-delivered') return reason.keys;
-  return reason.code === 'secret-awaited' && reason.key !== undefined ? [reason.key] : [];
+  return [{ workload, secret, readers: [reader], keys: [], reason: { code: 'template-ignores-values' } }];
 }
 
 function identify({ workload, secret, reason }: UnmetReference): string {
@@ -73,19 +81,25 @@ function findStuck(
   workload: UnreadyWorkload,
   keysAt: KeysAt,
 ): readonly UnmetReference[] {
-  const found = findStuckReferences(ports, workload, podsOf(survey, workload) ?? [], keysAt);
-  return found.flatMap(({ secret, reader, reason }): UnmetReference | readonly [] => {
-    const isMade = reader?.targetSecret === secret;
-    if (isMade && !hasSecret(reader)) return [];
-    const own = survey.secrets.filter(
-      (each) => reader && formatObjectName(each) === formatObjectName(reader),
-    );
-    const served = survey.consumers
-      .filter((each) => !isMade && formatWorkload(each.workload) === formatWorkload(workload))
-      .map((each) => each.reader);
-    const readers = [...own, ...served];
-    const name = { namespace: workload.namespace, name: secret as ResourceName };
-    const isIncluded = readers.length > 0 || (reader === undefined && survey.includes(name));
-    return isIncluded ? { workload, secret, readers, reason, isStuck: true } : [];
-  });
+  const pods = podsOf(survey, workload) ?? [];
+  const isDown = runsPods(workload.kind) && !pods.some(({ isReady }) => isReady);
+  return findStuckReferences(ports, workload, pods, keysAt).flatMap(
+    ({ secret, reader, reason, since }): UnmetReference | readonly [] => {
+      const isMade = reader?.targetSecret === secret;
+      if (isMade && (!hasSecret(reader) || (reason.code === 'secret-awaited' && survey.at - since < retryMs)))
+        return [];
+      const own = survey.secrets.filter(
+        (each) => reader && formatObjectName(each) === formatObjectName(reader),
+      );
+      const served = survey.consumers
+        .filter((each) => !isMade && formatWorkload(each.workload) === formatWorkload(workload))
+        .map((each) => each.reader);
+      const readers = [...own, ...served];
+      const name = { namespace: workload.namespace, name: secret as ResourceName };
+      const isIncluded = readers.length > 0 || (reader === undefined && survey.includes(name));
+      return isIncluded
+        ? { workload, secret, readers, keys: lackedKeys(reason), reason, isStuck: true, isDown }
+        : [];
+    },
+  );
 }

@@ -20,6 +20,12 @@ export type StuckReason = Extract<
   { code: 'key-not-delivered' | 'secret-misnamed' | 'secret-awaited' }
 >;
 
+/** Empty if the whole Secret is missing. */
+export function lackedKeys(reason: StuckReason): readonly string[] {
+  if (reason.code === 'key-not-delivered') return reason.keys;
+  return reason.code === 'secret-awaited' && reason.key !== undefined ? [reason.key] : [];
+}
+
 export interface StuckReference {
   /** The Secret that the pod names. */
   readonly secret: string;

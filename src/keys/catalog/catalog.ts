@@ -3,7 +3,7 @@
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { IssuerEntry } from '../../core/ports/issuers.ts';
 import type { LoginCheck } from '../../core/ports/login-checks.ts';
-import type { KeysAt, SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { StaticRole, StaticRoleStatus, Vault } from '../../core/ports/vault.ts';
 import { readsAnyKey, type Workload, type Workloads } from '../../core/ports/workloads.ts';
 import { count } from '../../core/text.ts';
@@ -99,19 +99,6 @@ function secretKeysOf(
   return reads
     .filter((read) => read.path === path && maySupply(read, key))
     .map((read) => read.secretKey ?? key);
-}
-
-/** The catalog doesn't tell `tls.crt` from a key that is nested in `tls`, so this lists both. A missing path has none. */
-export function keysIn({ paths, unread }: Catalog): KeysAt {
-  let byPath: ReadonlyMap<string, PathFacts> | undefined;
-  return (path) => {
-    byPath ??= new Map(paths.map((each) => [each.path, each.facts]));
-    const facts = byPath.get(path);
-    if (unread.has(path) || (facts?.keysProblem ?? facts?.unsupportedKeys) !== undefined) return undefined;
-    return (facts?.keys ?? []).flatMap(({ key }) =>
-      key.split('.').map((_, at, parts) => parts.slice(0, at + 1).join('.')),
-    );
-  };
 }
 
 /** The coverage of an answer about keys, for which a path whose keys couldn't be listed is unreadable too. */

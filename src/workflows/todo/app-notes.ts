@@ -1,14 +1,14 @@
 /** Presents what an overview knows about apps besides their to-do items. */
 
-import type { AppSurvey } from '../../changes/apps/survey.ts';
 import { formatWorkload } from '../../changes/delivery/state.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card, Text } from '../../core/cards/card.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
-import { count, nameOrCount, plural } from '../../core/text.ts';
+import { nameOrCount, plural } from '../../core/text.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
+import { uncheckedPodLines } from './cards.ts';
 import type { FailingApp, Overview } from './overview.ts';
 
 /** Keeps one entry for each workload. */
@@ -39,7 +39,8 @@ export function appNotes(overviews: readonly Overview[]): Required<Pick<Card, 'l
       ...(names.length === 0
         ? []
         : [`${nameOrCount(names, 'workload')} ${verb} still using an older value.`]),
-      ...coverageLines(overviews.map(({ survey }) => survey)),
+      ...uncheckedPodLines(overviews),
+      ...(overviews.some(({ survey }) => survey.skipped.length > 0) ? [skippedLine()] : []),
     ],
     actions:
       target === undefined
@@ -48,17 +49,12 @@ export function appNotes(overviews: readonly Overview[]): Required<Pick<Card, 'l
   };
 }
 
-function coverageLines(surveys: readonly AppSurvey[]): readonly Text[] {
-  const missed = new Set(surveys.flatMap(({ unchecked }) => unchecked)).size;
-  const tooMany = [
+function skippedLine(): Text {
+  return [
     'There are too many pods to check, so workloads that Kubernetes reports as ready were skipped. To check them, run ',
     botCommand('secret list', { namespace: 'NAMESPACE' }),
     ' or ',
     botCommand('secret status', { target: 'NAME' }),
-  ];
-  return [
-    ...(missed === 0 ? [] : [`Couldn’t check the pods of ${count(missed, 'workload')}.`]),
-    ...(surveys.some(({ skipped }) => skipped.length > 0) ? [tooMany] : []),
   ];
 }
 

@@ -1,5 +1,6 @@
 /** The card that lists to-do items. */
 
+import type { AppSurvey } from '../../changes/apps/survey.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card, Text } from '../../core/cards/card.ts';
 import type { Closed } from '../../core/evidence.ts';
@@ -37,6 +38,12 @@ export function noWorkCard(closed: Closed | undefined): Card {
   return closed
     ? { state: 'info', title: 'No open items' }
     : { state: 'warning', title: 'Can’t tell whether anything needs attention' };
+}
+
+/** A pod that is stuck on a Secret may be among them. */
+export function uncheckedPodLines(lists: readonly { readonly survey: AppSurvey }[]): readonly string[] {
+  const missed = new Set(lists.flatMap(({ survey }) => survey.unchecked)).size;
+  return missed === 0 ? [] : [`Couldn’t check the pods of ${count(missed, 'workload')}.`];
 }
 
 export const nothingChecked =

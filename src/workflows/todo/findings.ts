@@ -203,11 +203,11 @@ export function findFailingSync({
   return [{ occurrence: `${namespace}/${name} ${since}`, date: since, next: 'inspect', missingKeys, loss }];
 }
 
-/** A dismissal ends once a pod is stuck. */
+/** A dismissal ends once the app is down. */
 export function findUnmetNeeds({ unmet }: Subject): readonly WorkFinding[] {
   if (unmet === undefined) return [];
-  const names = unmet.flatMap(({ reason, secret }) => ('keys' in reason ? reason.keys : secret)).join();
-  const occurrence = unmet.some(({ isStuck }) => isStuck) ? `${names} stuck` : names;
+  const names = unmet.flatMap(({ keys, secret }) => (keys.length > 0 ? keys : secret)).join();
+  const occurrence = unmet.some(({ isDown }) => isDown) ? `${names} down` : names;
   return [{ occurrence, next: 'inspect', unmet }];
 }
 

@@ -18,9 +18,8 @@ export interface FailingApp extends Consumer {
 }
 
 export interface Overview extends WorkList {
-  readonly survey: AppSurvey;
   readonly failing: readonly FailingApp[];
-  /** The change may concern a key that nobody uses, so these are no items, and change no colour. */
+  /** The change may concern a key that nobody uses, so these aren't items, and change no colour. */
   readonly outdated: readonly (Consumer & { readonly maySync: boolean })[];
 }
 
@@ -28,7 +27,7 @@ type OverviewContext = WorkSource &
   ReadingContext &
   Pick<Context, 'actor' | 'permissions'> & { readonly settings: HealthLimits };
 
-/** A sync doesn't help while one of these is open, or the item already asks for it. */
+/** With such an item, even a dismissed one, a sync may do harm, or has already been advised. */
 const explainsOldValue: readonly WorkKind[] = [
   'undelivered',
   'sync-failing',
@@ -45,7 +44,9 @@ export async function readOverview(
   const work = await readWork(context, survey, context.call, freshness);
   const failing = findFailing(context, survey);
   const explained = new Set([
-    ...work.open.filter(({ kind }) => explainsOldValue.includes(kind)).flatMap(({ readers }) => readers),
+    ...[...work.open, ...work.dismissed]
+      .filter(({ kind }) => explainsOldValue.includes(kind))
+      .flatMap(({ readers }) => readers),
     ...failing.map(({ workload }) => workload),
   ]);
   const candidates = observedIn(survey).filter(
@@ -58,7 +59,6 @@ export async function readOverview(
   return {
     ...work,
     open,
-    survey,
     failing,
     outdated: outdated.map((each) => ({ ...each, maySync: maySync(context, each) })),
   };

@@ -2,18 +2,20 @@
 
 import { type AppScope, type AppSurvey, type SurveyContext, surveyApps } from '../../changes/apps/survey.ts';
 import { findUnmet, type UnmetReference } from '../../changes/apps/unmet.ts';
+import { keyNamesIn } from '../../changes/references/key-names.ts';
 import type { StuckPorts } from '../../changes/references/stuck.ts';
 import type { Call } from '../../core/async/call.ts';
 import type { Clock } from '../../core/clock.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { SecretSync, SyncFailure } from '../../core/ports/secret-sync.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
-import { type Catalog, gapLines, keysIn } from '../../keys/catalog/catalog.ts';
+import { type Catalog, gapLines } from '../../keys/catalog/catalog.ts';
 import type { MetadataCache } from '../../keys/catalog/metadata-cache.ts';
 import type { Freshness } from '../../keys/catalog/read-cache.ts';
 import { readUnrecordedWrites } from '../../keys/catalog/unrecorded-writes.ts';
 import type { ProposalServices } from '../proposals/services.ts';
 import { secretsAwaitingValues } from '../proposals/stored-proposals.ts';
+import { uncheckedPodLines } from './cards.ts';
 import { type FailingSecret, findWork, type TodoSource, type WorkItem } from './items.ts';
 import { readObjectWork } from './leaked-objects.ts';
 import { byUrgency } from './order.ts';
@@ -37,6 +39,8 @@ export interface WorkList {
   readonly unmet: readonly UnmetReference[];
   /** Also says which paths couldn't be read. */
   readonly catalog: Catalog;
+  /** Also says whose pods couldn't be checked. */
+  readonly survey: AppSurvey;
   /** What else couldn't be read. */
   readonly gaps: readonly string[];
 }
@@ -53,7 +57,7 @@ export async function readWork(
     source.readFailures(call),
   ]);
   const { unrecorded, gaps } = await readUnrecordedWrites(source.records, catalog, call);
-  const unmet = findUnmet(source, survey, keysIn(catalog));
+  const unmet = findUnmet(source, survey, keyNamesIn(catalog, survey.secrets));
   const { todoSources, workloads } = source;
   const failing = failingAmong(survey.secrets, failures);
   const withoutStore = source.secretSync
@@ -64,7 +68,7 @@ export async function readWork(
   const { open = [], dismissed = [] } = Object.groupBy(all, ({ dismissal }) =>
     dismissal ? 'dismissed' : 'open',
   );
-  return { open, dismissed, unmet, catalog, gaps };
+  return { open, dismissed, unmet, catalog, survey, gaps };
 }
 
 /** Like `readWork`, for a caller that needs nothing but the items. */
@@ -74,7 +78,7 @@ export async function readItems(
   call: Call,
   freshness?: Freshness,
 ): Promise<WorkList> {
-  const survey = await surveyApps({ workloads: source.workloads, call }, scope, 'unready');
+  const survey = await surveyApps({ ...source, call }, scope, 'unready');
   return readWork(source, survey, call, freshness);
 }
 
@@ -84,11 +88,7 @@ export async function readAllWork(
   call: Call,
   freshness?: Freshness,
 ): Promise<WorkList> {
-  // What belongs to no secret belongs to no mount either, so only the main one has it too.
-  const scope = {
-    secrets: source.secretSync.externalSecrets(),
-    includes: () => source.instance === undefined,
-  };
+  const scope = { secrets: source.secretSync.externalSecrets(), includes: () => true };
   const [work, objects] = await Promise.all([
     readItems(source, scope, call, freshness),
     readObjectWork(source.records, () => true, call),
@@ -97,7 +97,13 @@ export async function readAllWork(
   const orphaned = await readOrphanedWork(metadataCache.leakedPaths, objects.paths, secretSync, call);
   return {
     ...work,
-    gaps: [...gapLines(work.catalog), ...work.gaps, ...objects.gaps, ...orphaned.gaps],
+    gaps: [
+      ...gapLines(work.catalog),
+      ...uncheckedPodLines([work]),
+      ...work.gaps,
+      ...objects.gaps,
+      ...orphaned.gaps,
+    ],
     open: joinWork([work.open, orphaned.items, instance === undefined ? objects.items : []]),
   };
 }
@@ -130,9 +136,8 @@ export function joinWork<Item extends WorkItem>(lists: readonly (readonly Item[]
   const identityOf = (item: Item): unknown => {
     const [unmet] = item.unmet ?? [];
     if (unmet !== undefined) return `${unmet.workload.namespace}/${unmet.secret}`;
-    return (item.failure ?? item.missingStore ?? item.role) === undefined
-      ? item
-      : `${item.kind} ${item.target} ${item.key}`;
+    const { kind, target, key, path, failure, missingStore, role } = item;
+    return (failure ?? missingStore ?? role) === undefined ? item : [kind, target, key, role && path].join();
   };
   const same = [...Map.groupBy(lists.flat(), identityOf).values()];
   // Only one mount may know which ExternalSecret was meant.

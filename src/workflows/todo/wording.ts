@@ -1,6 +1,5 @@
 /** Presents an item of the to-do list as text or as data. */
 
-import { lackedKeys } from '../../changes/apps/unmet.ts';
 import { formatWorkload } from '../../changes/delivery/state.ts';
 import { capitalise, formatMarkup, type Link, mentionActor, type Text } from '../../core/cards/card.ts';
 import { quoted } from '../../core/cards/message.ts';
@@ -15,8 +14,7 @@ import { isFutilePolicy } from './obstacles.ts';
 import { findPinnedVersion } from './pinned.ts';
 
 export function workLabel({ kind, isBeingChecked, unmet }: WorkItem): string {
-  if (unmet?.every(({ reason, isStuck }) => isStuck && lackedKeys(reason).length === 0))
-    return 'Secret missing';
+  if (unmet?.every(({ keys, isStuck }) => isStuck && keys.length === 0)) return 'Secret missing';
   return isBeingChecked ? 'being checked' : kindsOfWork[kind].label;
 }
 
@@ -101,10 +99,10 @@ export function workFacts(item: WorkItem): ResultEntry<'todo'> {
     doubt: item.doubt,
     untested: item.isUntested || undefined,
     needsUndo: item.needsUndo,
-    missing: item.unmet?.map(({ workload, secret, reason, isStuck }) => ({
+    missing: item.unmet?.map(({ workload, secret, keys, isStuck }) => ({
       workload: formatWorkload(workload),
       secret,
-      keys: [...lackedKeys(reason)],
+      keys: [...keys],
       stuck: isStuck === true,
     })),
     blockedBy: item.obstacle?.code,

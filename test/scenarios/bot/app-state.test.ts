@@ -83,16 +83,29 @@ async function remove(namespace: string): Promise<void> {
   await expect.poll(textOf(`list ${namespace}`), soon).toContain('No secrets');
 }
 
-test('a key that a write dropped is in every view, and a dismissal ends when a pod is stuck', async () => {
+test('a key that a write dropped is in every view, and a dismissal ends when the app is down', async () => {
   await deploy('dropped');
   await write('dropped', { OTHER: 'second' });
   await expectEveryView('dropped', 'Deployment dropped/shop needs SESSION_SECRET');
+  expect(await textOf('list dropped --failing')()).toContain('needs SESSION_SECRET');
   await ask(world, '/secret dismiss dropped/shop --kind key-missing --reason later');
-  expect(await textOf('todo dropped')()).toContain('No open items');
+  const dismissed = await ask(world, '/secret todo dropped');
+  expect(dismissed.text).toContain('No open items');
+  expect(buttonsOf(dismissed.entry)).toEqual([]);
   for (const { metadata } of world.kubernetes.objects('Pod', 'dropped'))
     world.kubernetes.remove('Pod', 'dropped', metadata.name);
   await expect.poll(textOf('todo dropped'), soon).toContain('Deployment dropped/shop needs SESSION_SECRET');
+  expect(await textOf('undo dropped/shop --version 1 --dry-run')()).not.toContain('needs SESSION_SECRET');
   await remove('dropped');
+});
+
+test('a deleted path isn’t a missing key, because the Secret keeps it', async () => {
+  await deploy('deleted');
+  const headers = { 'x-vault-token': world.vault.rootToken };
+  await fetch(`${world.vault.url}/v1/kv/data/deleted/shop`, { method: 'DELETE', headers });
+  expect(await textOf('status deleted/shop')()).toContain('last copy');
+  expect(await textOf('todo deleted')()).not.toContain('needs SESSION_SECRET');
+  await remove('deleted');
 });
 
 test('a Secret that nothing makes is in every view, for those who may see its namespace', async () => {
@@ -125,6 +138,7 @@ test('a value that was changed in Vault gets a line and a sync, but no item', as
   expect(await textOf('todo typed')()).not.toContain('older value');
   await write('typed', { SESSION_SECRET: 'second' });
   await expectEveryView('typed', 'Deployment typed/shop is still using an older value');
+  expect(await textOf('list typed --failing')()).not.toContain('Apps');
   expect((await ask(world, '/secret list typed')).state).toBe('info');
   const viewed = await ask(world, '/secret todo typed', { as: people.viewer });
   expect(buttonsOf(viewed.entry)).toEqual([]);

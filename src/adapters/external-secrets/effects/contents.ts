@@ -44,8 +44,13 @@ export function findContents(index: SecretIndex, reader: ObjectName, keysAt: Key
 /** What Helm leaves of a template line whose braces weren't escaped, in `data` or in a YAML map. */
 const emptyLine = /^(?:[\w.-]+:\s)?\s*(?:""\s*|''\s*)?$/;
 
-/** The same inside a file or a URL, as in `token: ""` or `user:@host`. */
-const gap = /(?:: |=)(?:""|'')?$|:@/m;
+/** The same inside a file or a URL, as in `token: ""` or `user:@host`. Base64 can end in `=` too, so that needs the name. */
+function hasGap(text: string, inputs: readonly string[]): boolean {
+  const assigned = [...text.matchAll(/([\w.-]{1,253})=(?:""|'')?$/gm)].map(([, name = '']) =>
+    name.toLowerCase(),
+  );
+  return /: (?:""|'')?$|:@/m.test(text) || inputs.some((name) => assigned.includes(name.toLowerCase()));
+}
 
 /** An empty line may be deliberate, unless a value of its name is read, or one that is read by name is never used. */
 function findEmptied(
@@ -60,7 +65,9 @@ function findEmptied(
     .flatMap((each) => (each.how === 'data' ? (each.secretKey ?? []) : []))
     .filter((name) => used?.includes(name) === false && !empty.includes(name));
   if (inputs.length === 0) return { keys: empty.filter((key) => readKeys.includes(key)), inputs };
-  const keys = namesOf(data).filter((key) => empty.includes(key) || gap.test(templateTexts?.data[key] ?? ''));
+  const keys = namesOf(data).filter(
+    (key) => empty.includes(key) || hasGap(templateTexts?.data[key] ?? '', inputs),
+  );
   return { keys, inputs };
 }
 

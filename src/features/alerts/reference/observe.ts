@@ -1,6 +1,7 @@
 /** Observes which workloads have a pod that is stuck on a Secret, for one mount's alerts. */
 
 import { formatWorkload } from '../../../changes/delivery/state.ts';
+import { readKeyNames } from '../../../changes/references/key-names.ts';
 import {
   awaitedSecrets,
   findStuckReferences,
@@ -11,16 +12,14 @@ import {
   type StuckReference,
 } from '../../../changes/references/stuck.ts';
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo, isRecoverable } from '../../../core/async/interruption.ts';
 import { locateName, noFocus } from '../../../core/names/locate.ts';
-import { namespaceOf, type VaultPath } from '../../../core/names/names.ts';
+import { namespaceOf } from '../../../core/names/names.ts';
 import type { Cluster } from '../../../core/ports/cluster.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
 import type { KeysAt, SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { Vault } from '../../../core/ports/vault.ts';
 import type { UnreadyWorkload, Workloads } from '../../../core/ports/workloads.ts';
-import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import { existingKeys } from '../../../keys/selection/existing.ts';
 import type { ReferenceObservation } from './incidents.ts';
 
 type MountPorts = StuckPorts & { readonly cluster: Pick<Cluster, 'health'> };
@@ -114,7 +113,7 @@ async function lookAt(sources: ReferenceSources, workload: UnreadyWorkload, roun
     const writers = readersIn(sources, namespace).filter(
       (each) => awaited.includes(each.targetSecret) && hasSecret(each),
     );
-    const keysAt = await readKeyNames(sources, writers, call);
+    const keysAt = await keysOf(sources, writers, call);
     const found = findOwn(sources, workload, pods, keysAt);
     const stuck = found
       .filter((each) => at - each.since >= delayOf(each, graceMs))
@@ -159,22 +158,11 @@ function delayOf({ reader, reason }: StuckReference, graceMs: number): number {
   return hasOwnAlert ? Number.POSITIVE_INFINITY : Math.max(graceMs, otherMakerMs);
 }
 
-async function readKeyNames(
-  { vault }: ReferenceSources,
-  writers: readonly SyncedSecret[],
-  call: Call,
-): Promise<KeysAt> {
-  const skipsMissing = writers.some((each) => each.skipsMissing);
+function keysOf({ vault }: ReferenceSources, writers: readonly SyncedSecret[], call: Call): Promise<KeysAt> {
+  const reading = readKeyNames(vault, writers, call);
   // Otherwise the spec names every key, and the alert needn't wait for Vault.
-  const isNeeded = skipsMissing || writers.some(({ reads }) => reads.some(({ how }) => how === 'extract'));
-  const names = new Map<VaultPath, readonly string[]>();
-  for (const path of new Set(writers.flatMap(pathsOf))) {
-    const tree = await existingKeys(vault, path, call).catch((error: unknown) => {
-      if (isNeeded || !isRecoverable(error, call)) throw error;
-      return new Map<string, never>();
-    });
-    // A Secret usually keeps its keys when its path is deleted.
-    if (tree.size > 0 || skipsMissing) names.set(path, [...tree.keys()]);
-  }
-  return (path) => names.get(path);
+  const isNeeded = writers.some(
+    (each) => each.skipsMissing || each.reads.some(({ how }) => how === 'extract'),
+  );
+  return isNeeded ? reading : reading.catch(fallBackTo(() => undefined, call));
 }

@@ -1,4 +1,4 @@
-/** Tells the home pages about missing snapshots. They work out the cause of every other alert themselves. */
+/** Adds an open alert about missing snapshots to the home pages, which have no other way to learn of it. */
 
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import type { HomeSection } from '../../../workflows/review/home.ts';

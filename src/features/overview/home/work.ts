@@ -43,14 +43,16 @@ export async function readHomeWork(
       };
       const [nodes, survey] = await Promise.all([
         replicas(),
-        surveyApps({ workloads, pods, call }, scope, 'all'),
+        surveyApps({ workloads, pods, call, clock: viewer.clock }, scope, 'all'),
       ]);
       // An outage has its own card, which also explains the syncs that fail because of it.
       const isOffline = describeOutage(nodes) !== undefined;
       const readFailures = async (): Promise<readonly SyncFailure[]> =>
         (await failures()).filter(({ bySeal }) => !(isOffline && bySeal));
       const context = { ...viewer, ...view, call, metadataCache: rotations, readFailures };
-      const overview = await readOverview(context, survey, { isOffline, waitMs: homeReadTimeoutMs });
+      // Nothing from the cache is shown then either, because its buttons would fail.
+      const freshness = isOffline ? { isOffline, maxAgeMs: 0 } : { waitMs: homeReadTimeoutMs };
+      const overview = await readOverview(context, survey, freshness);
       const { open, catalog, gaps } = overview;
       return {
         overview,

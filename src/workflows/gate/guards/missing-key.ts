@@ -1,16 +1,16 @@
 /** The guard against a change to a workload that lacks a key or a Secret, and would still lack it afterwards. */
 
 import { surveyApps } from '../../../changes/apps/survey.ts';
-import { findUnmet, lackedKeys, type UnmetReference } from '../../../changes/apps/unmet.ts';
+import { findUnmet, type UnmetReference } from '../../../changes/apps/unmet.ts';
 import { readersUsedBy } from '../../../changes/checks/restarts.ts';
 import { formatWorkload } from '../../../changes/delivery/state.ts';
 import { findUnreached, missingKeyReason } from '../../../changes/references/holders.ts';
+import { readKeyNames } from '../../../changes/references/key-names.ts';
 import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import type { KeysAt } from '../../../core/ports/secret-sync.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import { existingKeys } from '../../../keys/selection/existing.ts';
 import type { Guard, GuardContext, InspectedChange } from '../guard.ts';
 
 export const missingKey: Guard = async (change, context) => {
@@ -26,14 +26,15 @@ export const missingKey: Guard = async (change, context) => {
       .map(({ workload, ...missing }) => ({
         workload,
         secret: missing.reader.targetSecret,
+        keys: missing.keys,
         reason: missingKeyReason(missing),
       })),
     ...unmet,
-  ].map(({ workload, secret, reason }) => {
+  ].map(({ workload, secret, keys, reason }) => {
     const name = formatWorkload(workload);
     return {
       code: 'key-not-delivered' as const,
-      subject: `${name} ${lackedKeys(reason).join() || secret}`,
+      subject: `${name} ${keys.join() || secret}`,
       names: [
         context.permissions.allows(context.actor, 'read', { namespace: workload.namespace })
           ? describeHolder({ name, reason })
@@ -53,33 +54,27 @@ async function findUnmetAfter(
   const secrets = readersUsedBy(context, restarts);
   const survey = await surveyApps(context, { secrets, includes: () => false }, 'unready');
   const pending = writes.filter(({ isDone }) => !isDone);
+  // Nobody knows yet which keys an undo or a copy will leave.
+  const unknown = pending.filter(({ how, copies }) => how === 'restore' || copies).map(({ path }) => path);
   const after = (before: KeysAt): readonly UnmetReference[] => {
     const keysAt: KeysAt = (path) => {
+      const keys = unknown.includes(path) ? undefined : before(path);
       const own = pending.filter((each) => each.path === path);
-      const keys = own.some(({ how, copies }) => how === 'restore' || copies) ? undefined : before(path);
       return keys && [...keys, ...own.flatMap(({ generated, entered }) => [...generated, ...entered])];
     };
-    return findUnmet(context, survey, keysAt).filter(
-      ({ workload, reason }) => restarted.has(formatWorkload(workload)) && !onlyNeedsSync(reason),
-    );
+    return findUnmet(context, survey, keysAt)
+      .filter(({ workload, reason }) => restarted.has(formatWorkload(workload)) && !onlyNeedsSync(reason))
+      .filter(
+        ({ isStuck, readers }) =>
+          !isStuck || !readers.flatMap(pathsOf).some((each) => unknown.includes(each)),
+      );
   };
   // Vault is only asked if its other keys could supply one.
   const suspects = after(() => []);
   if (suspects.length === 0) return [];
-  const paths = new Set(suspects.flatMap(({ readers }) => readers.flatMap(pathsOf)));
-  const keys = new Map(
-    await Promise.all(
-      [...paths].map(async (path) => {
-        try {
-          return [path, [...(await existingKeys(context.vault, path, context.call)).keys()]] as const;
-        } catch (error) {
-          if (!isRecoverable(error, context.call)) throw error;
-          return [path, undefined] as const;
-        }
-      }),
-    ),
-  );
-  return after((path) => keys.get(path));
+  const { vault, call } = context;
+  const readers = suspects.flatMap((each) => each.readers);
+  return after(await readKeyNames(vault, readers, call).catch(fallBackTo(() => undefined, call)));
 }
 
 function onlyNeedsSync(reason: UnmetReference['reason']): boolean {

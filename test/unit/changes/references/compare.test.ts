@@ -251,6 +251,8 @@ test.each<[string, object, object, string[]]>([
     ['OLD emptied'],
   ],
   ['a line of a file', byName({ file: 'old: \nused: {{ .USED }}\n' }), wholeSecret, ['file emptied']],
+  ['a line of an env file', byName({ file: 'OLD=\nUSED={{ .USED }}' }), wholeSecret, ['file emptied']],
+  ['nothing, beside base64', byName({ ...used, PUBLIC_KEY: 'c29tZXRoaW5nIQ==' }), wholeSecret, []],
   ['a URL’s password', byName({ URL: 'db://{{ .USED }}:@db' }), wholeSecret, ['URL emptied']],
   ['a setting beside the keys', byName({ file: 'a: ""\nb: {{ .USED }}{{ .OLD }}' }), wholeSecret, []],
   ['every line', extracted({ A: '', TZ: 'UTC' }), wholeSecret, ['A emptied']],

@@ -26,13 +26,19 @@ function hasUnnamedKeys({ policy, reads, template }: App): boolean {
   return policy === 'Merge' || policy === 'Orphan' || (passesKeysOn && reads === 'second store');
 }
 
+/** A template that uses no value at all is clear, unless its brackets may be other delimiters. */
+function hasUnclearGap({ mistake, reads, template }: App): boolean {
+  if (template === 'file with brackets' || template === 'file with braces') return true;
+  return mistake !== 'consumed template' && (reads !== 'data' || template === 'url');
+}
+
 export const blindSpots: readonly BlindSpot[] = [
   {
-    sentence: 'Other clusters, anything outside Kubernetes, and apps that call the APIs themselves',
+    sentence: 'Other clusters, anything outside Kubernetes, and apps that call the APIs',
     hides: isNotGenerated,
   },
   {
-    sentence: 'A namespace in which no ExternalSecret names a path in Vault',
+    sentence: 'A namespace where no ExternalSecret names a Vault path',
     hides: ({ truth }) => !truth.namesPath,
   },
   {
@@ -45,8 +51,8 @@ export const blindSpots: readonly BlindSpot[] = [
       lack?.isStuck !== true && (app.reads === 'find' || (lack?.key !== undefined && hasUnnamedKeys(app))),
   },
   {
-    sentence: 'Whether a template should use an extracted key',
-    hides: ({ omitted, app }) => omitted !== undefined && app.reads !== 'data',
+    sentence: "A template's gap for an extracted key, in a URL or among brackets",
+    hides: ({ omitted, app }) => omitted !== undefined && hasUnclearGap(app),
   },
   {
     sentence: 'Whether an app rereads a file, keeps a copy, or can use the value',

@@ -52,19 +52,9 @@ export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
     seed: vaultSeedOf(homelabs),
     reviewToken: async (jwt) => accountOf(kubernetes, jwt),
   });
-  // The mock operator has no `kubernetes` provider, and asks Vault for `SECRET/data` instead.
-  const readLogin = (path: string) => {
-    const name = path.replace(/\/data$/, '');
-    const keys = Object.keys(kubernetes.object('Secret', databaseStore.name, name)?.data ?? {});
-    const data = keys.map((key) => [key, kubernetes.secretValue(databaseStore.name, name, key)]);
-    return keys.length === 0 ? undefined : { data: Object.fromEntries(data) };
-  };
   const kubernetes: KubernetesStandIn = await startKubernetes({
     now: () => new Date(clock.now()),
-    vault: {
-      ...vault.forSync,
-      read: (path, version) => vault.forSync.read(path, version) ?? readLogin(path),
-    },
+    vault: vault.forSync,
     seed: { objects: stores },
     deployers: [],
     timing: { reconcileMs: 2, spreadMs: 2, rolloutMs: 100, reloaderMs: 20, progressDeadlineMs: 600_000 },

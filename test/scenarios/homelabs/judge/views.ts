@@ -110,9 +110,13 @@ export function ruleB(story: Story): readonly string[] {
       Home: about(look.home),
     });
     const cannotTell = look.status.state === 'info' && !canKnow({ app, truth: look.truth });
-    if (cannotTell) views.shift();
+    // `list` shows only its first few items, and counts the others.
+    const isCounted = mark.length > 0 && /^ +And \d+ more/m.test(look.list.text);
+    const judged = views.filter(
+      ([view]) => !(view === 'status' && cannotTell) && !(view === 'list' && isCounted),
+    );
     const silent = cause.names
-      .map((names) => views.filter(([, lines]) => !lines.some(names)).map(([view]) => view))
+      .map((names) => judged.filter(([, lines]) => !lines.some(names)).map(([view]) => view))
       .reduce((fewest, each) => (each.length < fewest.length ? each : fewest));
     return silent.length === 0 ? [] : [`${cause.kind} isn't named by ${silent.join(', ')}`];
   });

@@ -182,14 +182,14 @@ export function requiredSecretsOf({
 
 /** Leaves out optional Secrets, and projected volumes in which another source may have the file. */
 export function subPathsOf({ containers, initContainers, volumes }: PodSpec): readonly SubPath[] {
-  const byName = new Map(volumes.map((volume) => [volume.name, volume]));
+  const alone = volumes.filter(({ projected }) => (projected?.sources.length ?? 1) === 1);
+  const sources = new Map(alone.map((volume) => [volume.name, secretSourcesOf(volume)[0]]));
   const mounts = [...initContainers, ...containers].flatMap(({ volumeMounts }) => volumeMounts);
   return mounts.flatMap(({ name, subPath }): readonly SubPath[] => {
-    const volume = subPath ? byName.get(name) : undefined;
-    const [source] = volume && (volume.projected?.sources.length ?? 1) === 1 ? secretSourcesOf(volume) : [];
-    if (source === undefined || source.optional === true) return [];
+    const source = sources.get(name);
+    if (!subPath || source === undefined || source.optional === true) return [];
     const [secret, { keys }] = [source.name, keysUnder(source, subPath)];
-    if (keys?.length === 0) return [{ secret, key: truncateText(subPath ?? ''), isNotInItems: true }];
+    if (keys?.length === 0) return [{ secret, key: truncateText(subPath), isNotInItems: true }];
     // The keys of `items` are required anyway.
     return source.items?.length ? [] : (keys ?? []).map((key) => ({ secret, key }));
   });

@@ -221,9 +221,7 @@ export class WorkloadIndex {
       createdAt: summary.createdAt,
       controller: summary.controller,
       ...(summary.images && { images: summary.images }),
-      ...requiredKeysIn(summary, secret),
-      ...(summary.subPaths && { subPaths: summary.subPaths.filter((each) => each.secret === secret) }),
-      ...(summary.isSuspended && { isSuspended: true }),
+      ...needsIn(summary, secret),
       ...encryptionKeysIn(summary, secret),
       ...knownVariablesIn(summary, secret),
       ...serverKeysIn(summary, secret),
@@ -305,9 +303,16 @@ function markOf({ workload, rollout, mark, flux, argo }: WorkloadSummary): strin
   return isComplete ? mark : undefined;
 }
 
-function requiredKeysIn({ requires }: WorkloadSummary, secret: string): Pick<Workload, 'requiredKeys'> {
+function needsIn(
+  { requires, subPaths, isSuspended }: WorkloadSummary,
+  secret: string,
+): Pick<Workload, 'requiredKeys' | 'subPaths' | 'isSuspended'> {
   const keys = requires?.find((each) => each.secret === secret)?.keys ?? [];
-  return keys.length === 0 ? {} : { requiredKeys: keys };
+  return {
+    ...(keys.length > 0 && { requiredKeys: keys }),
+    ...(subPaths && { subPaths: subPaths.filter((each) => each.secret === secret) }),
+    ...(isSuspended && { isSuspended }),
+  };
 }
 
 function encryptionKeysIn(

@@ -194,7 +194,6 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     kind === 'CronJob'
       ? { code: 'reads-on-next-run' }
       : findNotRestartedReason(kind, manifest, rollout.desired);
-  const subPaths = subPathsOf(pod);
   const reloader = reloaderSettings(metadata.annotations, template.metadata.annotations);
   const mark = truncateText(template.metadata.annotations?.[restartAnnotation] ?? '') || undefined;
   return {
@@ -202,9 +201,7 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     uid: metadata.uid,
     resourceVersion: metadata.resourceVersion,
     references: secretReferencesOf(pod),
-    requires: requiredSecretsOf(pod),
-    ...(subPaths.length > 0 && { subPaths }),
-    ...(kind === 'CronJob' && spec.suspend && { isSuspended: true }),
+    ...needsOf(pod, spec),
     selector: selectorOf(manifest),
     ...(pod.imagePullSecrets.length > 0 ? {} : { imagePullAccount: pod.serviceAccountName || 'default' }),
     reloader,
@@ -221,6 +218,18 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     ...environmentsOf(pod),
     ...(isVaultServer(kind, pod) && { isVaultServer: true }),
     rollout,
+  };
+}
+
+function needsOf(
+  pod: PodSpec,
+  { suspend }: Manifest['spec'],
+): Pick<WorkloadSummary, 'requires' | 'subPaths' | 'isSuspended'> {
+  const subPaths = subPathsOf(pod);
+  return {
+    requires: requiredSecretsOf(pod),
+    ...(subPaths.length > 0 && { subPaths }),
+    ...(suspend && { isSuspended: true }),
   };
 }
 

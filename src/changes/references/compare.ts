@@ -70,6 +70,15 @@ export function findMissingReferences(
   });
 }
 
+/** Whether a `data` entry would fill the key, but Vault lacks what it reads. */
+function isAbsentEntry({ reads, templateKeys }: SyncedSecret, key: string, keysAt: KeysAt): boolean {
+  if (templateKeys?.includes(key) === false) return false;
+  return reads.some(({ secretKey, path, property, version }) => {
+    const names = secretKey === key && version === undefined ? keysAt(path) : undefined;
+    return names && (property === undefined ? names.length === 0 : !includesKey(names, property));
+  });
+}
+
 /** Says why the Secret lacks a key. The spec or the kubelet must have shown that it does. */
 export function explainKey(
   secretSync: ReferencePorts['secretSync'],
@@ -79,11 +88,7 @@ export function explainKey(
 ): MissingKeyCause {
   const contents = secretSync.secretContents(reader, keysAt);
   if (reader.updateBlocker !== undefined) return 'not-updated';
-  const isAbsent = reader.reads.some(({ secretKey, path, property, version }) => {
-    const names = secretKey === key && version === undefined ? keysAt(path) : undefined;
-    return names && (property === undefined ? names.length === 0 : !includesKey(names, property));
-  });
-  if (isAbsent && (reader.templateKeys?.includes(key) ?? true)) return 'not-in-vault';
+  if (isAbsentEntry(reader, key, keysAt)) return 'not-in-vault';
   if (contents.keys.includes(key)) return 'not-synced';
   const names = [KeyName.safeParse(key).data ?? []].flat();
   const wouldHelp = findMissingInputs(reader, () => false, names)

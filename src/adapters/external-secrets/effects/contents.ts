@@ -90,19 +90,21 @@ function isOnlyWriter(index: SecretIndex, summary: SecretSummary): boolean {
 /** The result has no `fields` if the entry's keys are unknown. */
 function traceKeys(
   index: SecretIndex,
-  { name, skipsMissing }: SecretSummary,
+  summary: SecretSummary,
   reference: Reference,
   keysAt: KeysAt,
 ): TracedValue {
   if (reference.how === 'find') return unchanged;
-  const isData = reference.how === 'data';
-  const layout = index.layoutOf(reference.store, name.namespace);
-  const isKnown = layout?.version === 'v2' && !reference.isMetadata && !pinOf(reference);
-  const matters = isData ? skipsMissing : !reference.property;
-  const path = isKnown && matters ? parsePath(rawPath(reference, layout, index.mount) ?? '') : undefined;
-  const names = path && keysAt(path);
+  const readNames = (): readonly string[] | undefined => {
+    const layout = index.layoutOf(reference.store, summary.name.namespace);
+    if (layout?.version !== 'v2' || reference.isMetadata || pinOf(reference)) return undefined;
+    const path = parsePath(rawPath(reference, layout, index.mount) ?? '');
+    return path && keysAt(path);
+  };
   // External Secrets may skip a path that doesn't exist, but it fails for a key that a path lacks.
-  if (isData) return objectWith(names?.length === 0 ? [] : [reference.secretKey ?? '']);
+  if (reference.how === 'data')
+    return objectWith(summary.skipsMissing && readNames()?.length === 0 ? [] : [reference.secretKey ?? '']);
+  const names = reference.property ? undefined : readNames();
   return names ? applyRenaming(objectWith(names), reference) : unchanged;
 }
 

@@ -177,7 +177,7 @@ function openApp(spec: object, pod: object, kind = 'Deployment', more = {}, read
     call: { signal: new AbortController().signal },
   };
   const missing = findMissingReferences(ports, index.find(name), keysAt);
-  return { ports, missing, found: missing.map(({ keys, cause }) => `${keys} ${cause}`) };
+  return { ports, missing, found: missing.map(({ keys, cause }) => `${keys.join()} ${cause}`) };
 }
 
 const variables = (...keys: string[]) => ({
@@ -272,7 +272,7 @@ test.each([
   const { ports } = openApp(byName({ ...used, [line]: '' }), wholeSecret);
   const holders = await findUnreachedHolders(ports, { path: 'app/app', keys: [key] });
   expect(holders.map(({ reason }) => [reason.cause, reason.keys])).toEqual(
-    Array(count).fill(['emptied', [line]]),
+    Array.from({ length: count }, () => ['emptied', [line]]),
   );
 });
 

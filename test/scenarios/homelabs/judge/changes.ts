@@ -92,8 +92,12 @@ export function ruleE({ app, first, last, action, ending }: Story): readonly str
 
 /** No serving app stays down after a change that gave no warning, unless the new value is itself bad. */
 export function ruleF({ app, first, action }: Story): readonly string[] {
-  if (action === undefined || app.newValue === 'bad' || action.questions.some(isAlarming)) return [];
   const { truth } = first;
+  // The preview of a leak has no colour, so it warns by naming the key.
+  const warns = (question: Message): boolean =>
+    isAlarming(question) ||
+    truth.lacks.some(({ key }) => key !== undefined && question.text.includes(`needs ${key}`));
+  if (action === undefined || app.newValue === 'bad' || action.questions.some(warns)) return [];
   const isForeseeable = truth.lacks.length === 0 || truth.lacks.some((lack) => canKnow({ app, truth, lack }));
   return found({
     [`${app.action} takes the app down without a warning`]:

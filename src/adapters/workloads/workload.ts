@@ -382,7 +382,8 @@ function rolloutStatus(kind: WorkloadKind, { metadata, spec, status }: Manifest)
   return {
     ...general,
     desired: kind === 'CronJob' ? 0 : spec.replicas,
-    total: kind === 'CronJob' ? status.active.length : status.replicas,
+    // Only a CronJob has active Jobs.
+    total: status.replicas + status.active.length,
     updated: status.updatedReplicas,
     ready: status.readyReplicas,
     available: status.availableReplicas,

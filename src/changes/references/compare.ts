@@ -38,7 +38,7 @@ export function findMissingReferences(
   const users = workloads
     .workloadsUsing(reader.namespace, reader.targetSecret)
     .filter(({ kind, replicas, isSuspended }) => replicas > 0 || !(runsPods(kind) || isSuspended))
-    .filter(({ requiredKeys, subPaths }) => requiredKeys ?? subPaths ?? !reader.isPlain);
+    .filter(({ requiredKeys = [], subPaths }) => subPaths ?? !isReadByName(reader, requiredKeys));
   if (users.length === 0) return [];
   const contents = secretSync.secretContents(reader, keysAt);
   const causeOf = (key: string): MissingKeyCause | undefined =>
@@ -68,6 +68,13 @@ export function findMissingReferences(
       ...group(contents.emptied?.keys.filter(isTaken) ?? [], () => 'emptied'),
     ];
   });
+}
+
+/** Saves a list of thousands of secrets from working out each one's contents. */
+function isReadByName({ isPlain, skipsMissing, reads }: SyncedSecret, keys: readonly string[]): boolean {
+  return (
+    isPlain === true && keys.every((key) => !skipsMissing && reads.some((read) => read.secretKey === key))
+  );
 }
 
 /** Whether a `data` entry would fill the key, but Vault lacks what it reads. */

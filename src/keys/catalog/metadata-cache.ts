@@ -208,6 +208,7 @@ export class MetadataCache {
       this.catalog(secrets, call, freshness),
       this.leakedPaths.readMemory(call),
     ]);
+    if (!memory?.size) return catalog;
     const paths = catalog.paths.map((each) => ({
       ...each,
       facts: withOpenLeaks(each.facts, openLeaksIn(memory, each.path)),

@@ -67,10 +67,9 @@ export const todo = defineCommand({
   async handler(context, { namespace, kind, dismissed = false }) {
     const { mounts, all, cluster, scopes } = listSources(context, namespace);
     const waitMs = context.actor.surface === 'slack' ? slackWaitMs : undefined;
-    const depth = dismissed || kind !== undefined ? 'unready' : 'all';
     const lists = await Promise.all(
       mounts.map(async ({ context: inMount, ...scope }) => {
-        const survey = await surveyApps(inMount, scope, depth);
+        const survey = await surveyApps(inMount, scope, dismissed || kind ? 'unready' : 'all');
         const work = await readOverview(workSourceOf(inMount), survey, { waitMs });
         const items = (dismissed ? work.dismissed : work.open).filter(
           (each) => each.kind === (kind ?? each.kind),
@@ -79,7 +78,7 @@ export const todo = defineCommand({
       }),
     );
     const objects =
-      dismissed || (kind ?? 'leaked') !== 'leaked'
+      dismissed || ![undefined, 'leaked'].includes(kind)
         ? { items: [], gaps: [] }
         : await readVisibleObjectWork(context, context.call, scopes);
     const items = joinWork([...lists.map((each) => each.items), objects.items]);
@@ -96,32 +95,18 @@ export const todo = defineCommand({
       secrets.flatMap((each) => unsupportedPathsOf(each, vault.mount)),
     );
     const now = context.clock.now();
-    const frozen = dismissed ? [] : await freezesInTheWay(context, items);
     const card: Card = dismissed
       ? { state: 'info', title: count(items.length, 'dismissed item'), lines: workLines(items, now) }
-      : openCard({ found: items, checked: all, gaps }, now);
-    const apps = depth === 'all' ? lists : [];
-    const notes = { ...appNotes(apps), ...(apps.length === 0 && { lines: uncheckedPodLines(lists) }) };
-    // A warning would change the exit code of a script that may not list pods.
-    const isUnsure = !dismissed && card.state === 'info' && uncheckedPodLines(lists).length > 0;
+      : await openCard(context, { found: items, checked: all, gaps }, lists, namespace);
     return {
       card: {
         ...card,
-        ...(isUnsure && { title: 'Found no open items, but couldn’t check every app' }),
-        lines: [
-          ...(card.lines ?? []),
-          ...crashLines(apps, namespace),
-          ...notes.lines,
-          ...frozen,
-          ...gaps,
-          ...unsupportedPathLines(unsupported),
-        ],
-        ...(notes.actions.length > 0 && { actions: [...(card.actions ?? []), ...notes.actions] }),
+        lines: [...(card.lines ?? []), ...gaps, ...unsupportedPathLines(unsupported)],
         details: freshnessLines(coverage),
       },
       facts: () => ({
         todo: items.map(workFacts),
-        ...(depth === 'all' && outdatedFacts(apps)),
+        ...outdatedFacts(lists),
         unchecked: uncheckedSources(cluster, {
           vault: coverage.unread.size > 0,
           ...([objects, ...lists].some((each) => each.gaps.length > 0) && { cluster: true }),
@@ -147,8 +132,26 @@ async function freezesInTheWay(
   return canAct ? freezeLines(context.freezes, context, context.clock.now()) : [];
 }
 
-function openCard(survey: WorkSurvey<WorkItem & { readonly mayAct: boolean }>, now: number): Card {
+async function openCard(
+  context: CommandContext,
+  survey: WorkSurvey<WorkItem & { readonly mayAct: boolean }>,
+  overviews: readonly Overview[],
+  namespace: string | undefined,
+): Promise<Card> {
   const { found } = survey;
-  if (found.length === 0) return noWorkCard(closeSurvey(survey));
-  return { ...workCard(found, now), actions: nextActions(found.filter(({ mayAct }) => mayAct)) };
+  const apps = appNotes(overviews);
+  const lines = [...crashLines(overviews, namespace), ...apps.lines];
+  if (found.length === 0) {
+    const card = noWorkCard(closeSurvey(survey));
+    // A warning would change the exit code of a script that may not list pods.
+    const isUnsure = card.state === 'info' && uncheckedPodLines(overviews).length > 0;
+    const title = isUnsure ? 'Found no open items, but couldn’t check every app' : card.title;
+    return { ...card, title, lines, ...(apps.actions.length > 0 && { actions: apps.actions }) };
+  }
+  const card = workCard(found, context.clock.now());
+  return {
+    ...card,
+    lines: [...(card.lines ?? []), ...lines, ...(await freezesInTheWay(context, found))],
+    actions: [...nextActions(found.filter(({ mayAct }) => mayAct)), ...apps.actions],
+  };
 }

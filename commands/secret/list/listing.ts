@@ -67,7 +67,11 @@ export async function readListing(context: CommandContext, request: ListRequest)
   const [health, ...surveyed] = await Promise.all([
     readHealth(context, isAboutApps ? sources : { ...sources, mounts: [] }),
     ...sources.mounts.map(async ({ context, ...scope }) => {
-      const survey = await surveyApps(context, isAboutApps ? scope : { ...scope, secrets: [] }, 'all');
+      const survey = await surveyApps(
+        context,
+        isAboutApps ? scope : { ...scope, secrets: [] },
+        isAboutApps ? 'all' : 'unready',
+      );
       return { context, survey: isOnlyFailing ? onlySuspects(context, survey) : { ...survey, ...scope } };
     }),
   ]);

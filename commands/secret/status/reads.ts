@@ -21,7 +21,7 @@ import {
 import { expiryLines } from '../../../src/changes/write/version-expiry.ts';
 import { type Field, mentionActor, type Text } from '../../../src/core/cards/card.ts';
 import { quoted } from '../../../src/core/cards/message.ts';
-import { isKnownError } from '../../../src/core/errors.ts';
+import { type ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import { KeyName, type VaultPath } from '../../../src/core/names/names.ts';
 import { shownVaultName } from '../../../src/core/ports/fleet.ts';
 import {
@@ -143,30 +143,41 @@ export async function readPath(
     };
   } catch (error) {
     if (!isKnownError(error)) throw error;
-    const facts = { mount: vault.mount, path, errorCode: error.code };
-    const isGone = isKnownError(error, 'vault-missing', 'vault-deleted');
-    const lost = isGone ? await readLoss(context, secret, path, undefined) : undefined;
-    const nothing = { where, fields: [], details: [], facts, lost };
-    if (error.code === 'vault-missing') {
-      const missing = missingKeys(secret, path, []);
-      return {
-        ...nothing,
-        similar:
-          secret.target.secretHolds &&
-          (await context.commandParts.describeSimilarPaths?.(context, { path, keys: missing })),
-        line: `${where} doesn’t exist in Vault${lost === undefined ? ' yet' : ''}.`,
-        missing,
-        known: true,
-        facts: { ...facts, missingKeys: missing },
-      };
-    }
+    return unreadPath(context, secret, path, error);
+  }
+}
+
+async function unreadPath(
+  context: CommandContext,
+  secret: Secret,
+  path: VaultPath,
+  error: ChatelaineError,
+): Promise<PathStatus> {
+  const { vault } = context;
+  const where = `${vault.mount}/${path}`;
+  const facts = { mount: vault.mount, path, errorCode: error.code };
+  const isGone = isKnownError(error, 'vault-missing', 'vault-deleted');
+  const lost = isGone ? await readLoss(context, secret, path, undefined) : undefined;
+  const nothing = { where, fields: [], details: [], facts, lost };
+  if (error.code === 'vault-missing') {
+    const missing = missingKeys(secret, path, []);
     return {
       ...nothing,
-      line: `Can’t read ${where}${inVault(context)}: ${error.problem}.`,
-      missing: [],
-      known: false,
+      similar:
+        secret.target.secretHolds &&
+        (await context.commandParts.describeSimilarPaths?.(context, { path, keys: missing })),
+      line: `${where} doesn’t exist in Vault${lost === undefined ? ' yet' : ''}.`,
+      missing,
+      known: true,
+      facts: { ...facts, missingKeys: missing },
     };
   }
+  return {
+    ...nothing,
+    line: `Can’t read ${where}${inVault(context)}: ${error.problem}.`,
+    missing: [],
+    known: false,
+  };
 }
 
 /** Without Vault's history, the ExternalSecret alone decides. */

@@ -4,6 +4,7 @@ import { surveyApps } from '../../../src/changes/apps/survey.ts';
 import { findUnmet, type UnmetReference } from '../../../src/changes/apps/unmet.ts';
 import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
 import { unverifiableHolder } from '../../../src/changes/delivery/state.ts';
+import { lackedKeys } from '../../../src/changes/references/stuck.ts';
 import type { Holder, Inventory } from '../../../src/changes/verdict/inventory.ts';
 import { reasonsOf } from '../../../src/changes/verdict/inventory-cards.ts';
 import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
@@ -32,7 +33,14 @@ export async function withStuckPods(
     target.endsWith(`/${secret}`),
   );
   if (unmet.length === 0) return error;
-  return new ChatelaineError({ ...error, next: reasonsOf(unmetHolders(unmet)).join(' ') });
+  const { code, activity, problem, state } = error;
+  return new ChatelaineError({
+    code,
+    activity,
+    problem,
+    state,
+    next: reasonsOf(unmetHolders(unmet)).join(' '),
+  });
 }
 
 /** Puts `unmet` first, in place of the entries that it repeats. */
@@ -44,12 +52,12 @@ export function withUnmet(unmet: Inventory, others: Inventory): Inventory {
 }
 
 export function unmetTitle(name: string, [first]: Inventory): string | undefined {
-  const reason = first?.reason;
-  if (reason?.code === 'key-not-delivered')
-    return `${name}: ${first?.name} doesn’t get ${listKeys(reason.keys)}`;
-  if (reason?.code === 'secret-misnamed') return `${name}: ${first?.name} is waiting for another Secret`;
-  if (reason?.code === 'secret-awaited') return `${name}: ${first?.name} is waiting for its Secret`;
-  return first && `${name}: no value from Vault reaches its Secret`;
+  if (first === undefined) return undefined;
+  const keys = lackedKeys(first.reason);
+  if (keys.length > 0) return `${name}: ${first.name} doesn’t get ${listKeys(keys)}`;
+  return first.reason?.code === 'template-ignores-values'
+    ? `${name}: no value from Vault reaches its Secret`
+    : `${name}: ${first.name} is waiting for a Secret`;
 }
 
 export function causeOf({ reason }: Holder): MissingKeyCause | undefined {

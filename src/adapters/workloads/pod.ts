@@ -129,11 +129,12 @@ export function ownerOfReplicaSet(name: string): string {
 
 function ownerOf({ ownerReferences, labels }: Manifest['metadata']): Pod['owner'] {
   const owner = ownerReferences.find(({ controller }) => controller);
+  if (owner === undefined) return undefined;
+  const { apiVersion, kind, name } = owner;
   // A CronJob names each Job after itself and the scheduled time.
-  if (owner?.apiVersion === 'batch/v1' && /-\d+$/.test(owner.name))
-    return { kind: 'CronJob', name: owner.name.replace(/-\d+$/, '') };
-  if (owner?.apiVersion !== 'apps/v1') return undefined;
-  const { kind, name } = owner;
+  if (apiVersion === 'batch/v1' && /-\d+$/.test(name))
+    return { kind: 'CronJob', name: name.replace(/-\d+$/, '') };
+  if (apiVersion !== 'apps/v1') return undefined;
   if (kind === 'StatefulSet' || kind === 'DaemonSet') return { kind, name };
   if (kind !== 'ReplicaSet') return undefined;
   // A Rollout often has the same name as the Deployment from which it takes its pod template.

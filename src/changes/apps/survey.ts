@@ -20,6 +20,8 @@ export interface AppScope {
 
 export interface AppSurvey extends AppScope {
   readonly at: number;
+  /** See `surveyApps`. */
+  readonly depth: 'unready' | 'all';
   /** A workload that uses several of the secrets is listed once for each. */
   readonly consumers: readonly Consumer[];
   /** In the secrets' namespaces, whichever Secrets they use. */
@@ -63,7 +65,7 @@ const listTimeoutMs = 2_000;
 export async function surveyApps(
   context: SurveyContext,
   scope: AppScope,
-  depth: 'unready' | 'all',
+  depth: AppSurvey['depth'],
 ): Promise<AppSurvey> {
   const { workloads, call } = context;
   const consumers = scope.secrets.flatMap((reader) =>
@@ -87,7 +89,17 @@ export async function surveyApps(
   const isUnchecked = (workload: WorkloadName): boolean => podsOf({ pods }, workload) === undefined;
   const unchecked = wanted.filter(isUnchecked).map(formatWorkload);
   const hasUncheckedApp = suspects.some(isUnchecked);
-  return { ...scope, at: context.clock.now(), consumers, unready, pods, unchecked, hasUncheckedApp, skipped };
+  return {
+    ...scope,
+    depth,
+    at: context.clock.now(),
+    consumers,
+    unready,
+    pods,
+    unchecked,
+    hasUncheckedApp,
+    skipped,
+  };
 }
 
 function isSmallEnough(workloads: readonly Workload[]): boolean {
@@ -110,9 +122,9 @@ export function podsOf(
   return found === undefined || 'code' in found ? undefined : found;
 }
 
-/** The consumers that should have pods, and whose pods were listed. */
+/** The consumers that should have pods, and whose pods were listed. A survey of only the unready ones has none. */
 export function observedIn(survey: AppSurvey): readonly (Consumer & { readonly pods: readonly Pod[] })[] {
-  if (survey.pods.size === 0) return [];
+  if (survey.pods.size === 0 || survey.depth === 'unready') return [];
   return survey.consumers.flatMap((each) => {
     const pods = expectsPods(each.workload) ? podsOf(survey, each.workload) : undefined;
     return pods === undefined ? [] : { ...each, pods };

@@ -42,11 +42,15 @@ export function lossOf(
   // While the sync works, a name that the template doesn't find may be optional.
   const needed = isWholePath || ready.status !== 'True' ? [...named, ...inputs] : named;
   const isNeeded = needed.length > 0 || isWholePath;
-  if (!isNeeded && inputs.length === 0) return undefined;
   const keys = [...new Set(isNeeded ? needed : inputs)];
+  if (!isNeeded && keys.length === 0) return undefined;
   const loss = { reader, path, keys, isWholePath, isCertain: isNeeded && secretHolds === undefined };
-  const mayBeMistyped = existing === undefined && secretHolds === 'earlier-spec';
-  return allowForSkipping({ ...loss, mayBeMistyped }, inputs);
+  return allowForSkipping({ ...loss, mayBeMistyped: isNewlyNamed(reader, existing) }, inputs);
+}
+
+/** Whether the path is missing, and the Secret was built before the spec that names it. */
+function isNewlyNamed({ secretHolds }: SyncedSecret, existing: readonly KeyName[] | undefined): boolean {
+  return existing === undefined && secretHolds === 'earlier-spec';
 }
 
 /** A template would have failed without its inputs, so those weren't skipped. */

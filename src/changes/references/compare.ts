@@ -51,9 +51,11 @@ export function findMissingReferences(
       references = uses.map(() => ({ keys: undefined })),
     } = workload;
     const group = (all: readonly string[], by: typeof causeOf): readonly MissingReference[] =>
-      [...Map.groupBy(new Set(all), by)].flatMap(([cause, keys]) =>
-        cause ? { reader, workload, keys, cause } : [],
-      );
+      all.some(by)
+        ? [...Map.groupBy(new Set(all), by)].flatMap(([cause, keys]) =>
+            cause ? { reader, workload, keys, cause } : [],
+          )
+        : [];
     const unlisted = new Set(subPaths.flatMap(({ key, isNotInItems }) => (isNotInItems ? key : [])));
     const mounted = subPaths
       .map(({ key }) => key)

@@ -21,9 +21,9 @@ export type StuckReason = Extract<
 >;
 
 /** Empty if the whole Secret is missing. */
-export function lackedKeys(reason: StuckReason): readonly string[] {
-  if (reason.code === 'key-not-delivered') return reason.keys;
-  return reason.code === 'secret-awaited' && reason.key !== undefined ? [reason.key] : [];
+export function lackedKeys(reason: Reason | undefined): readonly string[] {
+  if (reason?.code === 'key-not-delivered') return reason.keys;
+  return reason?.code === 'secret-awaited' && reason.key !== undefined ? [reason.key] : [];
 }
 
 export interface StuckReference {
@@ -56,8 +56,8 @@ export function findStuckReferences(
     );
     // One that fails may be the one that supplies the key.
     const reader = writers.find((each) => !hasSecret(each)) ?? writers[0];
-    const found = reader && findStuckOnKeys(ports, reader, workload, waiting, keysAt);
-    return found ?? findStuckOnSecret(ports, workload, secret, waiting, reader) ?? [];
+    const found = reader && findStuckOnKeys(ports, reader, { ...workload, pods: waiting }, keysAt);
+    return found ?? findStuckOnSecret(ports, { ...workload, pods: waiting }, secret, reader) ?? [];
   });
 }
 
@@ -85,12 +85,14 @@ export function awaitedSecrets({ requires }: UnreadyWorkload, pods: readonly Pod
   );
 }
 
+/** A workload, with those of its pods that may be waiting for one Secret. */
+type Waiting = UnreadyWorkload & { readonly pods: readonly Pod[] };
+
 /** Only a container's status counts here, because much else can hold up a volume. */
 function findStuckOnSecret(
   ports: StuckPorts,
-  { namespace }: UnreadyWorkload,
+  { namespace, pods }: Waiting,
   secret: string,
-  pods: readonly Pod[],
   writer: SyncedSecret | undefined,
 ): StuckReference | undefined {
   const stuck = pods.filter((pod) => lackedBy(pod, secret).length > 0);
@@ -116,8 +118,7 @@ function findStuckOnSecret(
 function findStuckOnKeys(
   { secretSync }: StuckPorts,
   reader: SyncedSecret,
-  { requires }: UnreadyWorkload,
-  pods: readonly Pod[],
+  { requires, pods }: Waiting,
   keysAt: KeysAt,
 ): StuckReference | undefined {
   const secret = reader.targetSecret;

@@ -59,6 +59,7 @@ function skippedLine(): Text {
 }
 
 export function outdatedFacts(overviews: readonly Overview[]): ResultFacts {
+  if (overviews.some(({ survey }) => survey.depth === 'unready')) return {};
   return {
     outdatedWorkloads: overviews
       .flatMap(({ outdated }) => outdated)

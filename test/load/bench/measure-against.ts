@@ -145,11 +145,15 @@ async function measureIdleWorkloads(bundle: string, record: AddSample): Promise<
   });
 }
 
-/** Both commands compare every workload's keys with those of its Secret. */
+/** Nothing is due, so the time goes into comparing each workload's keys with its Secret's. Half of those have a template. */
 async function measureViews(bundle: string, record: AddSample): Promise<void> {
-  const synthetic = [...seedSynthetic(externalSecrets).objects, ...syntheticWorkloads(externalSecrets)];
-  const seed = { objects: [...seedHomelab().objects, ...synthetic] };
-  const options = { ...commonOptions, seed, vaultSeed: [...homelab, ...syntheticPaths(externalSecrets)] };
+  const { objects } = seedSynthetic(externalSecrets);
+  const data = { password: '{{ .password }}', 'api-key': '{{ index . "api-key" }}' };
+  for (const [index, { spec }] of objects.filter(({ kind }) => kind === 'ExternalSecret').entries())
+    if (index % 2 === 0) spec.target.template = { data };
+  const seed = { objects: [...seedHomelab().objects, ...objects, ...syntheticWorkloads(externalSecrets)] };
+  const paths = syntheticPaths(externalSecrets).map((each) => ({ ...each, custom: {} }));
+  const options = { ...commonOptions, seed, vaultSeed: [...homelab, ...paths] };
   await withBot(bundle, options, async ({ slack }, bot) => {
     for (const command of ['list', 'todo']) {
       const what = `${command} with ${externalSecrets} secrets and Deployments`;

@@ -16,12 +16,35 @@ import { mergeObjects, objectOf, type TracedValue, unchanged } from './traced-va
 export function findContents(index: SecretIndex, reader: ObjectName, keysAt: KeysAt): SecretContents {
   const summary = index.summary(reader);
   if (summary === undefined) return { keys: [], readKeys: [], isComplete: false, ignoresValues: false };
-  const { references, referencesWithMetadata = references, generatorSources = [], templateTexts } = summary;
+  const { references, referencesWithMetadata = references, generatorSources = [] } = summary;
   const values = mergeObjects([
     ...referencesWithMetadata.map((each) => traceKeys(index, summary, each, keysAt)),
     // A generator's own settings can name its keys.
     ...generatorSources.map(() => unchanged),
   ]);
+  const contents = summary.templateTexts
+    ? applyTemplateOnce(summary, values)
+    : applyTemplate(summary, values);
+  return contents.isComplete && !isOnlyWriter(index, summary) ? { ...contents, isComplete: false } : contents;
+}
+
+/** Tracing a template is slow, and each list asks about every ExternalSecret. */
+const lastTraced = new WeakMap<
+  SecretSummary,
+  { readonly inputs: string; readonly contents: SecretContents }
+>();
+
+function applyTemplateOnce(summary: SecretSummary, values: TracedValue): SecretContents {
+  const inputs = JSON.stringify([values.otherFields, namesOf(values)]);
+  const known = lastTraced.get(summary);
+  if (known?.inputs === inputs) return known.contents;
+  const contents = applyTemplate(summary, values);
+  lastTraced.set(summary, { inputs, contents });
+  return contents;
+}
+
+function applyTemplate(summary: SecretSummary, values: TracedValue): SecretContents {
+  const { templateTexts } = summary;
   const data = traceSecretData(templateTexts, values);
   const keys = namesOf(data);
   const anything = { change: 'yes' } as const;
@@ -34,8 +57,7 @@ export function findContents(index: SecretIndex, reader: ObjectName, keysAt: Key
     isComplete:
       data.otherFields === undefined &&
       templateTexts?.loaded === undefined &&
-      !keys.some((key) => key.includes('{{')) &&
-      isOnlyWriter(index, summary),
+      !keys.some((key) => key.includes('{{')),
     ignoresValues,
     emptied: findEmptied(summary, data, readKeys, ignoresValues),
   };

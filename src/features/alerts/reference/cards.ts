@@ -1,5 +1,6 @@
 /** The card for an incident about a pod that is stuck on a reference. */
 
+import { lackedKeys } from '../../../changes/references/stuck.ts';
 import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card } from '../../../core/cards/card.ts';
@@ -7,8 +8,7 @@ import { listKeys } from '../../../core/text.ts';
 import type { ReferenceIncident } from './incidents.ts';
 
 export function referenceCard({ secret, workload, reason, since, calmSince }: ReferenceIncident): Card {
-  const key = reason?.code === 'secret-awaited' ? reason.key : undefined;
-  const keys = reason?.code === 'key-not-delivered' ? reason.keys : [key ?? []].flat();
+  const keys = lackedKeys(reason);
   const lacking = keys.length > 0 ? listKeys(keys) : `Secret ${secret}`;
   if (calmSince !== undefined)
     return { state: 'info', title: `${workload} is no longer waiting for ${lacking}` };

@@ -204,22 +204,26 @@ export class WorkloadIndex {
   #toWorkload(summary: WorkloadSummary, secret: ResourceName): Workload {
     const { workload, replicas, rollout } = summary;
     const references = this.#referencesTo(summary, secret);
+    // A list builds thousands of these, and V8 is slow to add a field after a spread.
     return {
-      ...workload,
+      kind: workload.kind,
+      namespace: workload.namespace,
+      name: workload.name,
       uses: secretUses.filter((use) => references.some((each) => each.use === use)),
-      ...(references.some(({ keys, isReadOnce }) => keys ?? isReadOnce) && { references }),
       restartedBy: this.#restartedBy(summary, secret),
-      ...(workload.kind === 'Rollout' && replicas === 1 && { restartWarning: { code: 'single-replica' } }),
       replicas,
       ready: rollout.ready,
-      ...(rollout.creationRefusal && { creationRefusal: rollout.creationRefusal }),
       restartMark: markOf(summary),
-      ...(summary.argo && { restartAt: summary.argo.restartAt }),
-      ...fluxStateOf(summary, this.#clock.now()),
-      ...(summary.setsPassword === undefined ? {} : { setsPassword: true }),
-      ...(summary.isRestartReset && { isRestartReset: true }),
       createdAt: summary.createdAt,
       controller: summary.controller,
+      isVaultServer: summary.isVaultServer,
+      ...(references.some(({ keys, isReadOnce }) => keys ?? isReadOnce) && { references }),
+      ...(workload.kind === 'Rollout' && replicas === 1 && { restartWarning: { code: 'single-replica' } }),
+      ...(rollout.creationRefusal && { creationRefusal: rollout.creationRefusal }),
+      ...(summary.argo && { restartAt: summary.argo.restartAt }),
+      ...(summary.flux && fluxStateOf(summary, this.#clock.now())),
+      ...(summary.setsPassword === undefined ? {} : { setsPassword: true }),
+      ...(summary.isRestartReset && { isRestartReset: true }),
       ...(summary.images && { images: summary.images }),
       ...needsIn(summary, secret),
       ...encryptionKeysIn(summary, secret),
@@ -227,7 +231,6 @@ export class WorkloadIndex {
       ...serverKeysIn(summary, secret),
       ...readingOfSecret(summary, secret),
       ...overridesIn(summary, secret),
-      isVaultServer: summary.isVaultServer,
     };
   }
 

@@ -34,7 +34,8 @@ function hasUnclearGap({ mistake, reads, template }: App): boolean {
 
 export const blindSpots: readonly BlindSpot[] = [
   {
-    sentence: 'Other clusters, anything outside Kubernetes, and apps that call the APIs',
+    sentence:
+      "Clusters that aren't configured, anything outside Kubernetes, and apps that call the Vault or Kubernetes API themselves",
     hides: isNotGenerated,
   },
   {
@@ -46,16 +47,18 @@ export const blindSpots: readonly BlindSpot[] = [
     hides: ({ lack, truth }) => lack?.isStuck === false && !truth.targets.includes(lack.secret),
   },
   {
-    sentence: 'Likewise, keys from another store or writer, and all that `find` reads',
+    sentence: 'Keys that come from `find`, another store or another writer, until a pod is stuck on one',
     hides: ({ lack, app }) =>
       lack?.isStuck !== true && (app.reads === 'find' || (lack?.key !== undefined && hasUnnamedKeys(app))),
   },
   {
-    sentence: "A template's gap for an extracted key, in a URL or among brackets",
+    sentence:
+      'A consumed template line whose key is extracted, or that is inside a URL or a file with brackets',
     hides: ({ omitted, app }) => omitted !== undefined && hasUnclearGap(app),
   },
   {
-    sentence: 'Whether an app rereads a file, keeps a copy, or can use the value',
+    sentence:
+      'Whether an app rereads a file, keeps its own copy, or can use the value, unless its readiness probe tests that',
     hides: ({ stale, app }) => stale?.isUpdated === true && app.files === 'read again',
   },
   {
@@ -64,7 +67,7 @@ export const blindSpots: readonly BlindSpot[] = [
   },
   {
     sentence:
-      'Helm values, Flux substitution, ClusterGenerators, the `webhook` provider, and Vault Agents in unsupported workloads',
+      'Pods that get the value through Helm values, Flux substitution, a ClusterGenerator, the `webhook` provider, or a Vault Agent in an unsupported workload',
     hides: isNotGenerated,
   },
   {

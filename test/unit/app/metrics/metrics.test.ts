@@ -38,8 +38,8 @@ describe('metrics', () => {
 
   test('count the to-do list by kind, and give its earliest expiry', async () => {
     const items = [
-      { kind: 'expiring', date: '2030-03-01' },
-      { kind: 'expiring', date: '2030-02-01' },
+      { kind: 'expiring', date: '2030-03-01', readers: [] },
+      { kind: 'expiring', date: '2030-02-01', readers: [] },
     ];
     expect(await valuesOf(workReadings([{ items: () => items } as unknown as WorkCount]))).toMatchObject({
       'chatelaine_todo_items{kind="expiring"}': 2,

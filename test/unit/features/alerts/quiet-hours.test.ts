@@ -86,7 +86,9 @@ test('reports a sealed Vault during quiet hours, and defers non-urgent alerts un
         stableMs: 300_000,
         failingMs: 60_000,
       };
-      const mounts = [{ ...alerts.optionsOf(), vaultName: layoutOfOne.main.vault }];
+      const mounts = [
+        { ...alerts.optionsOf(), vaultName: layoutOfOne.main.vault, readFailures: async () => [] },
+      ];
       const fleet = { ...layoutOfOne, viewOf: () => ({}) };
       const context = {
         ...alerts,

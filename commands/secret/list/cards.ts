@@ -181,7 +181,7 @@ function summarise(listing: Listing): Summary {
       ),
       ...workLines(open, now, maxWorkLines),
     ],
-    isWarning: problems.length + open.length > 0,
+    isWarning: problems.length > 0,
   };
 }
 

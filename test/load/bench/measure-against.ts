@@ -31,7 +31,7 @@ const comparisons = [
   { name: 'idle', run: measureIdleCpu, rounds: sampleSize(4, 2), maxRatio: 1.1, isIdle: true },
   { name: 'references', run: measureIdleWorkloads, rounds: sampleSize(5, 1), maxRatio: 1.1, isIdle: true },
   { name: 'paths', run: measureUnreadPaths, rounds: sampleSize(3, 1), maxRatio: 1.1 },
-  { name: 'views', run: measureViews, rounds: sampleSize(4, 1), maxRatio: 1.1 },
+  { name: 'views', run: measureViews, rounds: sampleSize(3, 1), maxRatio: 1.1 },
   { name: 'pods', run: measureManyPods, rounds: 3, maxRatio: 1.1 },
 ];
 

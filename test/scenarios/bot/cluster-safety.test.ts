@@ -171,7 +171,7 @@ test('a database password isn’t rotated if another cluster reads it without se
   const world = await start();
   const readInStaging = async (property: string) => {
     change(world.staging, 'ExternalSecret', (spec) => {
-      spec.data = [{ secretKey: property, remoteRef: { key: 'kv/data/home/paperless', property } }];
+      spec.data = [{ secretKey: 'api-key', remoteRef: { key: 'kv/data/home/paperless', property } }];
     });
     await untilShown(world, `/secret uses home/paperless ${property}`, 'staging:media/jellyfin');
   };

@@ -11,7 +11,7 @@ import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
 import { expectsPods, listPodsOf, type PodList } from '../delivery/observe-pods.ts';
 import { formatWorkload } from '../delivery/state.ts';
 
-/** What a view asks about. It is how a user's grants apply. */
+/** The objects that a view covers. Callers apply a user's grants through it. */
 export interface AppScope {
   readonly secrets: readonly SyncedSecret[];
   /** Selects among the objects that belong to no secret: an ExternalSecret without a store, or a Secret that nothing makes. */
@@ -52,7 +52,7 @@ const maxNamespaces = 50;
 /** Otherwise, only this many workloads with unready pods are checked, with one request each. */
 const maxSuspects = 20;
 
-/** For a caller that can wait. */
+/** The limit for the depth `unready`, whose callers can wait longer. */
 const maxUnready = 200;
 
 /** A list comes from caches, so it doesn't wait long for the API server. */

@@ -39,7 +39,7 @@ export interface Subject {
   readonly goneVersion?: number | undefined;
   /** Set instead of `failure` if the ExternalSecret's store doesn't exist. */
   readonly missingStore?: { readonly kind: string; readonly name?: string } | undefined;
-  /** What the workloads of one Secret lack. */
+  /** The unmet references to one Secret. */
   readonly unmet?: readonly UnmetReference[];
   /** Set if a static role has a leaked password. */
   readonly leakedAt?: string | undefined;

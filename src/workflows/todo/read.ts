@@ -35,13 +35,13 @@ export interface WorkSource extends StuckPorts {
 export interface WorkList {
   readonly open: readonly WorkItem[];
   readonly dismissed: readonly WorkItem[];
-  /** What the apps lack, whether or not its item was dismissed. */
+  /** Includes the references whose item was dismissed. */
   readonly unmet: readonly UnmetReference[];
   /** Also says which paths couldn't be read. */
   readonly catalog: Catalog;
   /** Also says whose pods couldn't be checked. */
   readonly survey: AppSurvey;
-  /** What else couldn't be read. */
+  /** Describes the other sources that couldn't be read. */
   readonly gaps: readonly string[];
 }
 

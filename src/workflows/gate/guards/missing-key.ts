@@ -45,7 +45,7 @@ export const missingKey: Guard = async (change, context) => {
   return uniqueBy(found, ({ subject }) => subject);
 };
 
-/** What the restarted workloads lack once the change is written and synced. */
+/** Finds the references of the restarted workloads that stay unmet once the change is written and synced. */
 async function findUnmetAfter(
   { writes, restarts }: InspectedChange,
   context: GuardContext,

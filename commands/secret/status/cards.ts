@@ -1,6 +1,7 @@
 /** The cards of `secret status`. */
 
 import { visibilityFor } from '../../../src/changes/delivery/visible-state.ts';
+import { hasSecret } from '../../../src/changes/references/stuck.ts';
 import { type Inventory, isVisible, type Visibility } from '../../../src/changes/verdict/inventory.ts';
 import {
   hiddenHolderLines,
@@ -344,7 +345,11 @@ export function statusCard(
       ...paths.flatMap(({ similar = [], removed = [] }) => [...similar, ...removed]),
       // If keys are missing from Vault, show those instead of the sync failures, because they are the cause.
       ...(missing.length > 0
-        ? [...missing, ...reasonsOf(visibleFailing(verdict, canSee)), ...staleCacheLines(context.cluster)]
+        ? [
+            ...missing,
+            ...reasonsOf([...withoutSecret(ownReaders), ...visibleFailing(verdict, canSee)]),
+            ...staleCacheLines(context.cluster),
+          ]
         : [
             ...notReady.map(failureLine),
             ...holderLines(own, canSee, !ownReaders.every(hasNeverSynced), hasLastCopies),
@@ -370,6 +375,13 @@ export function statusCard(
       { label: 'History', command: botCommand('secret history', { target: name }) },
     ],
   };
+}
+
+/** Such an ExternalSecret is Ready, so only its doubt says that pods can't start. */
+function withoutSecret(readers: readonly SyncedSecret[]): Parameters<typeof reasonsOf>[0] {
+  return readers
+    .filter((each) => !isNotReady(each) && !hasSecret(each))
+    .map((each) => ({ name: `ExternalSecret ${formatObjectName(each)}`, reason: each.unverifiable[0] }));
 }
 
 function syncActions(target: string, { outcome }: Verdict, unmet: Inventory): readonly Action[] {

@@ -1,7 +1,7 @@
 /** Finds the workloads of many secrets that still have an older value, by the rule that `status` applies to one. */
 
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
-import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
+import { type Consumer, pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { Catalog } from '../../keys/catalog/catalog.ts';
 import type { ObservedConsumer } from '../delivery/observe-pods.ts';
 import {
@@ -30,9 +30,11 @@ export async function findOutdated(
     .filter(isUsed)
     .map(({ path, facts: { metadata } }) => ({ ...newestVersion(path, metadata), metadata }))
     .filter(({ unverified }) => unverified === undefined);
+  const byPath = Map.groupBy(versions, ({ path }) => path);
   const passwords = roles.filter(isUsed).map(({ role, status }) => newestPassword(role, status));
   const newestOf = (reader: SyncedSecret): readonly NewestValue[] => [
-    ...versions,
+    // As in `status`, a path that it only finds doesn't count.
+    ...pathsOf(reader).flatMap((path) => byPath.get(path) ?? []),
     ...(reader.userPair ? [] : passwords),
     ...(reader.dynamicRoles ? [newestDynamicCredentials(reader)] : []),
   ];

@@ -38,7 +38,8 @@ export function ruleA(story: Story): readonly string[] {
     return Object.entries({
       'it has an alert': alerts.some(names),
       'status is orange': isAlarming(status) && !blamesNeighbour(story, look),
-      'list marks it': names(list) || isMarked(list, homelab.namespace, app.name),
+      'list marks it':
+        names(list) || (isMarked(list, homelab.namespace, app.name) && !sharesLeak(story, look)),
       'todo has an item': names(todo),
       'Home has a task': names(home),
     }).flatMap(([fault, isFound]) => (isFound ? fault : []));
@@ -51,11 +52,18 @@ function isAboutOthers({ homelab: { namespace, apps }, app }: Story, line: strin
   return subject !== app.name && apps.some(({ name }) => name === subject);
 }
 
+function sharersOf({ homelab: { apps }, app }: Story): readonly App[] {
+  return apps.filter((each) => each !== app && [each, app].every(({ reads }) => reads === 'several paths'));
+}
+
+/** A leak that a neighbour's result has left open in a shared path marks every reader of that path. */
+function sharesLeak(story: Story, { todo }: Look): boolean {
+  return sharersOf(story).some(({ action }) => action === 'leaked') && todo.text.includes('has leaked');
+}
+
 /** `status` covers the other readers of a shared path. It must name the one that has a problem, but not in its title. */
-function blamesNeighbour({ homelab: { namespace, apps }, app }: Story, { status }: Look): boolean {
-  const sharers = apps.filter(
-    (each) => each !== app && [each, app].every(({ reads }) => reads === 'several paths'),
-  );
+function blamesNeighbour(story: Story, { status }: Look): boolean {
+  const [sharers, { namespace }] = [sharersOf(story), story.homelab];
   const [title = '', ...rest] = linesOf(status);
   const names = (line: string): boolean => sharers.some(({ name }) => line.includes(`${namespace}/${name}`));
   return !names(title) && rest.some(names);

@@ -8,7 +8,7 @@ import type { Story } from './run/play.ts';
 /** Larger runs found faults in these. */
 const found = [
   'radarr (template: own names, policy: deletion policy, workload: CronJob, mistake: path typo)',
-  'lidarr (action: write in Vault); sonarr (reads: find, takes: envFrom)',
+  'lidarr (restarts: by Reloader, action: write in Vault); sonarr (reads: find, takes: envFrom)',
 ].map((line, at) => ({ namespace: namespaceOf(1000 + at), apps: line.split(';').map(parseApp) }));
 
 test('the views agree with the pods and with each other, for a fixed sample of generated apps', async () => {

@@ -32,7 +32,7 @@ export interface UnmetReference {
 }
 
 /** After a Secret's first sync, the kubelet needs a moment to try again. */
-const retryMs = 60_000;
+const retryMs = 30_000;
 
 /** Leaves out the Secret of an ExternalSecret that isn't Ready, because that has a cause of its own. */
 export function findUnmet(ports: StuckPorts, survey: AppSurvey, keysAt: KeysAt): readonly UnmetReference[] {

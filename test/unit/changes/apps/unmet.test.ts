@@ -8,7 +8,7 @@ const syncedAt = Date.parse('2026-06-01T00:00:00Z');
 
 test.each([
   [10, []],
-  [61, ['secret-awaited']],
+  [31, ['secret-awaited']],
 ])(
   '%i seconds after a first sync, a pod that still waits for the Secret gives %o',
   async (seconds, codes) => {

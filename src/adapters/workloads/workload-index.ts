@@ -181,29 +181,30 @@ export class WorkloadIndex {
   }
 
   using(namespace: QualifiedNamespace, secret: ResourceName): readonly Workload[] {
-    const keys = new Set(this.#bySecret.get(`${namespace}/${secret}`));
-    for (const account of this.#accountsBySecret.get(`${namespace}/${secret}`)) {
-      for (const key of this.#byAccount.get(`${namespace}/${account}`)) keys.add(key);
-    }
-    return [...keys].toSorted().flatMap((key) => {
+    const id = `${namespace}/${secret}`;
+    const pulling = [...this.#accountsBySecret.get(id)].flatMap((account) => [
+      ...this.#byAccount.get(`${namespace}/${account}`),
+    ]);
+    const keys =
+      pulling.length === 0
+        ? [...this.#bySecret.get(id)]
+        : [...new Set([...this.#bySecret.get(id), ...pulling])];
+    const found: Workload[] = [];
+    for (const key of keys.length > 1 ? keys.toSorted() : keys) {
       const summary = this.#summaries.get(key);
-      const view = summary && this.#toWorkload(summary, secret);
-      return view !== undefined && (view.uses.length > 0 || isWatchedByReloader(view)) ? view : [];
-    });
+      const view = summary && this.#toWorkload(summary, secret, pulling.includes(key));
+      if (view !== undefined && (view.uses.length > 0 || isWatchedByReloader(view))) found.push(view);
+    }
+    return found;
   }
 
-  #referencesTo(summary: WorkloadSummary, secret: ResourceName): readonly SecretReference[] {
+  /** `pulls` is set if its ServiceAccount pulls images with the Secret. */
+  #toWorkload(summary: WorkloadSummary, secret: ResourceName, pulls: boolean): Workload {
+    const { workload, replicas, rollout } = summary;
     const references: SecretReference[] = summary.references
       .filter((each) => each.secret === secret)
       .map(({ secret: _secret, isUnmounted: _isUnmounted, ...reference }) => reference);
-    const account = this.#accounts.get(`${summary.workload.namespace}/${summary.imagePullAccount ?? ''}`);
-    if (account?.pullSecrets.includes(secret) === true) references.push({ use: 'image pull' });
-    return references;
-  }
-
-  #toWorkload(summary: WorkloadSummary, secret: ResourceName): Workload {
-    const { workload, replicas, rollout } = summary;
-    const references = this.#referencesTo(summary, secret);
+    if (pulls) references.push({ use: 'image pull' });
     // A list builds thousands of these, and V8 is slow to add a field after a spread.
     return {
       kind: workload.kind,
@@ -248,6 +249,7 @@ export class WorkloadIndex {
   }
 
   #isReloaded(summary: WorkloadSummary, secret: ResourceName): boolean {
+    if (summary.reloader === undefined) return false;
     const mounted = summary.references.some(
       (each) => each.secret === secret && each.use !== 'image pull' && each.isUnmounted !== true,
     );

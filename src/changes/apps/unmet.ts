@@ -4,7 +4,7 @@ import { formatObjectName, type ObjectName, type ResourceName } from '../../core
 import type { KeysAt, SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { runsPods, type UnreadyWorkload } from '../../core/ports/workloads.ts';
 import { formatWorkload } from '../delivery/state.ts';
-import { findMissingReferences } from '../references/compare.ts';
+import { findMissingIn } from '../references/compare.ts';
 import { missingKeyReason } from '../references/holders.ts';
 import {
   findStuckReferences,
@@ -37,22 +37,21 @@ const retryMs = 30_000;
 /** Leaves out the Secret of an ExternalSecret that isn't Ready, because that has a cause of its own. */
 export function findUnmet(ports: StuckPorts, survey: AppSurvey, keysAt: KeysAt): readonly UnmetReference[] {
   const stuck = survey.unready.flatMap((workload) => findStuck(ports, survey, workload, keysAt));
-  const fromSpecs = survey.consumers.flatMap(({ workload, reader }) => {
-    if (reader.ready.status !== 'True') return [];
-    const one = { secretSync: ports.secretSync, workloads: { workloadsUsing: () => [workload] } };
-    return findMissingReferences(one, reader, keysAt).map((found) => ({
-      workload,
-      secret: reader.targetSecret,
-      readers: [reader],
-      keys: found.keys,
-      reason: missingKeyReason(found),
-    }));
-  });
+  const fromSpecs: UnmetReference[] = [];
+  for (const consumer of survey.consumers) {
+    const { workload, reader } = consumer;
+    if (reader.ready.status !== 'True') continue;
+    for (const found of findMissingIn(ports.secretSync, consumer, keysAt)) {
+      const reason = missingKeyReason(found);
+      fromSpecs.push({ workload, secret: reader.targetSecret, readers: [reader], keys: found.keys, reason });
+    }
+  }
   // The specs name every missing key, and a pod only the first one.
   const same = Map.groupBy<string, UnmetReference>([...fromSpecs, ...stuck], identify).values();
   return [
     ...[...same].map((each) => each.reduce((first, other) => ({ ...other, ...first }))),
     ...survey.secrets
+      .filter(({ template, merges }) => (template === undefined ? merges : template.takes.length === 0))
       .flatMap((reader) => findIgnored(ports, reader, keysAt))
       .filter(({ readers }) => !fromSpecs.some((each) => each.readers[0] === readers[0])),
   ];
@@ -63,10 +62,8 @@ function findIgnored(
   reader: SyncedSecret,
   keysAt: KeysAt,
 ): readonly UnmetReference[] {
-  const { namespace, name, targetSecret: secret, template, merges, ready } = reader;
-  const mayIgnore = template === undefined ? merges : template.takes.length === 0;
-  if (!mayIgnore || ready.status !== 'True') return [];
-  if (!secretSync.secretContents(reader, keysAt).ignoresValues) return [];
+  const { namespace, name, targetSecret: secret, ready } = reader;
+  if (ready.status !== 'True' || !secretSync.secretContents(reader, keysAt).ignoresValues) return [];
   const workload = { kind: 'ExternalSecret', namespace, name };
   return [{ workload, secret, readers: [reader], keys: [], reason: { code: 'template-ignores-values' } }];
 }

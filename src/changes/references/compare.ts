@@ -29,47 +29,57 @@ export interface MissingReference {
   readonly isSubPath?: true;
 }
 
-/** Leaves out a workload that is scaled to zero or suspended, which nobody expects to start. */
 export function findMissingReferences(
   { secretSync, workloads }: ReferencePorts,
   reader: SyncedSecret,
   keysAt: KeysAt,
 ): readonly MissingReference[] {
-  const users = workloads
+  return workloads
     .workloadsUsing(reader.namespace, reader.targetSecret)
-    .filter(({ kind, replicas, isSuspended }) => replicas > 0 || !(runsPods(kind) || isSuspended))
-    .filter(({ requiredKeys = [], subPaths }) => subPaths ?? !isReadByName(reader, requiredKeys));
-  if (users.length === 0) return [];
+    .flatMap((workload) => findMissingIn(secretSync, { reader, workload }, keysAt));
+}
+
+/** Finds nothing for a workload that is scaled to zero or suspended, which nobody expects to start. */
+export function findMissingIn(
+  secretSync: ReferencePorts['secretSync'],
+  { reader, workload }: Pick<MissingReference, 'reader' | 'workload'>,
+  keysAt: KeysAt,
+): readonly MissingReference[] {
+  const { requiredKeys = [], subPaths = [] } = workload;
+  if (isDormant(workload) || (subPaths.length === 0 && isReadByName(reader, requiredKeys))) return [];
   const contents = secretSync.secretContents(reader, keysAt);
+  const emptied = contents.emptied?.keys ?? [];
+  if (subPaths.length + emptied.length === 0 && requiredKeys.every((key) => contents.keys.includes(key)))
+    return [];
   const causeOf = (key: string): MissingKeyCause | undefined =>
     compareReference(key, contents) === 'missing' ? explainKey(secretSync, reader, key, keysAt) : undefined;
-  return users.flatMap((workload) => {
-    const {
-      requiredKeys = [],
-      subPaths = [],
-      uses,
-      references = uses.map(() => ({ keys: undefined })),
-    } = workload;
-    const group = (all: readonly string[], by: typeof causeOf): readonly MissingReference[] =>
-      all.some(by)
-        ? [...Map.groupBy(new Set(all), by)].flatMap(([cause, keys]) =>
-            cause ? { reader, workload, keys, cause } : [],
-          )
-        : [];
-    const unlisted = new Set(subPaths.flatMap(({ key, isNotInItems }) => (isNotInItems ? key : [])));
-    const mounted = subPaths
-      .map(({ key }) => key)
-      .filter((key) => unlisted.has(key) || !requiredKeys.includes(key));
-    const isTaken = (key: string): boolean => references.some(({ keys }) => keys?.includes(key) ?? true);
-    return [
-      ...group(requiredKeys, causeOf),
-      ...group(mounted, (key) => (unlisted.has(key) ? 'not-in-items' : causeOf(key))).map((each) => ({
-        ...each,
-        isSubPath: true as const,
-      })),
-      ...group(contents.emptied?.keys.filter(isTaken) ?? [], () => 'emptied'),
-    ];
-  });
+  const group = (all: readonly string[], by: typeof causeOf): readonly MissingReference[] =>
+    [...Map.groupBy(new Set(all), by)].flatMap(([cause, keys]) =>
+      cause ? { reader, workload, keys, cause } : [],
+    );
+  const unlisted = new Set(subPaths.flatMap(({ key, isNotInItems }) => (isNotInItems ? key : [])));
+  const mounted = subPaths
+    .map(({ key }) => key)
+    .filter((key) => unlisted.has(key) || !requiredKeys.includes(key));
+  return [
+    ...group(requiredKeys, causeOf),
+    ...group(mounted, (key) => (unlisted.has(key) ? 'not-in-items' : causeOf(key))).map((each) => ({
+      ...each,
+      isSubPath: true as const,
+    })),
+    ...group(
+      emptied.filter((key) => takesKey(workload, key)),
+      () => 'emptied',
+    ),
+  ];
+}
+
+function isDormant({ kind, replicas, isSuspended }: Workload): boolean {
+  return replicas === 0 && (runsPods(kind) || isSuspended === true);
+}
+
+function takesKey({ uses, references }: Workload, key: string): boolean {
+  return references?.some(({ keys }) => keys?.includes(key) ?? true) ?? uses.length > 0;
 }
 
 /** Saves a list of thousands of secrets from working out each one's contents. */

@@ -68,8 +68,11 @@ export function findWork(
   const { paths, roles, mount, issuers = [], loginChecks = [], unread, rotationsPerDay, vault } = catalog;
   const itemsOf = listerOf(todoSources, now);
   const checksByPath = Map.groupBy(loginChecks, ({ path }) => path);
+  const needed = new Set(
+    [...failing.map(({ secret }) => secret), ...unmet.flatMap(({ readers }) => readers)].flatMap(pathsOf),
+  );
   const factsByPath = new Map(
-    failing.length + unmet.length === 0 ? [] : paths.map(({ path, facts }) => [path, facts]),
+    paths.filter(({ path }) => needed.has(path)).map(({ path, facts }) => [path, facts]),
   );
   // An item about an ExternalSecret keeps its dismissal in the first path that exists.
   const itemsAbout = (subject: Omit<Subject, 'path' | 'policies' | 'keyWork'>): readonly WorkItem[] => {
@@ -106,7 +109,9 @@ export function findWork(
     ...withoutStore.flatMap((each) =>
       itemsAbout({ target: formatObjectName(each), readers: [], missingStore: each.store }),
     ),
-    ...paths.flatMap((each) => retainedItems(each, itemsOf)),
+    ...paths
+      .filter(({ readers }) => readers.some(isRetained))
+      .flatMap((each) => retainedItems(each, itemsOf)),
     ...[...Map.groupBy(unmet, ({ workload, secret }) => `${workload.namespace}/${secret}`)].flatMap(
       ([secret, same]) => {
         const readers = [...new Set(same.flatMap((each) => each.readers))];
@@ -122,14 +127,16 @@ export function findWork(
 
 /** The `openBao` provider reads a deleted version as empty. The sync then succeeds, but leaves the Secret as it was. */
 function retainedItems({ path, readers, facts }: CatalogPath, itemsOf: Lister): readonly WorkItem[] {
-  return readers
-    .filter(({ unverifiable }) => unverifiable.some(({ code }) => code === 'target-retained'))
-    .flatMap((reader) => {
-      const { metadata } = facts;
-      const loss = isReadable(metadata) ? undefined : likelyLossOf(reader, path, undefined);
-      const subject = { path, readers: [reader], policies: [], keyWork: [], loss };
-      return itemsOf({ ...subject, goneVersion: metadata.currentVersion }, metadata);
-    });
+  return readers.filter(isRetained).flatMap((reader) => {
+    const { metadata } = facts;
+    const loss = isReadable(metadata) ? undefined : likelyLossOf(reader, path, undefined);
+    const subject = { path, readers: [reader], policies: [], keyWork: [], loss };
+    return itemsOf({ ...subject, goneVersion: metadata.currentVersion }, metadata);
+  });
+}
+
+function isRetained({ unverifiable }: SyncedSecret): boolean {
+  return unverifiable.some(({ code }) => code === 'target-retained');
 }
 
 function lossAmong(

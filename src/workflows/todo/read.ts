@@ -123,12 +123,14 @@ function failingAmong(
   secrets: AppScope['secrets'],
   failures: readonly SyncFailure[],
 ): readonly FailingSecret[] {
-  if (failures.length === 0) return [];
   const byName = new Map(failures.map((each) => [formatObjectName(each), each]));
-  return secrets.flatMap((secret) => {
-    const failure = byName.get(formatObjectName(secret));
-    return failure === undefined ? [] : { secret, failure };
-  });
+  const names = new Set(failures.map(({ name }) => name));
+  return secrets
+    .filter(({ name }) => names.has(name))
+    .flatMap((secret) => {
+      const failure = byName.get(formatObjectName(secret));
+      return failure === undefined ? [] : { secret, failure };
+    });
 }
 
 /** Merges the lists of several mounts. More than one of them can see the same ExternalSecret, workload or role. */

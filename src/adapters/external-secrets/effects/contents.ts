@@ -16,15 +16,10 @@ import { mergeObjects, objectOf, type TracedValue, unchanged } from './traced-va
 export function findContents(index: SecretIndex, reader: ObjectName, keysAt: KeysAt): SecretContents {
   const summary = index.summary(reader);
   if (summary === undefined) return { keys: [], readKeys: [], isComplete: false, ignoresValues: false };
-  const { references, referencesWithMetadata = references, generatorSources = [] } = summary;
-  const values = mergeObjects([
-    ...referencesWithMetadata.map((each) => traceKeys(index, summary, each, keysAt)),
-    // A generator's own settings can name its keys.
-    ...generatorSources.map(() => unchanged),
-  ]);
-  const contents = summary.templateTexts
-    ? applyTemplateOnce(summary, values)
-    : applyTemplate(summary, values);
+  const known = lastTraced.get(summary);
+  // Otherwise the spec names every value, so the last result still holds.
+  const dependsOnVault = summary.skipsMissing || summary.references.some(({ how }) => how === 'extract');
+  const contents = known && !dependsOnVault ? known.contents : traceContents(index, summary, keysAt);
   return contents.isComplete && !isOnlyWriter(index, summary) ? { ...contents, isComplete: false } : contents;
 }
 
@@ -34,7 +29,14 @@ const lastTraced = new WeakMap<
   { readonly inputs: string; readonly contents: SecretContents }
 >();
 
-function applyTemplateOnce(summary: SecretSummary, values: TracedValue): SecretContents {
+function traceContents(index: SecretIndex, summary: SecretSummary, keysAt: KeysAt): SecretContents {
+  const { references, referencesWithMetadata = references, generatorSources = [] } = summary;
+  const values = mergeObjects([
+    ...referencesWithMetadata.map((each) => traceKeys(index, summary, each, keysAt)),
+    // A generator's own settings can name its keys.
+    ...generatorSources.map(() => unchanged),
+  ]);
+  if (summary.templateTexts === undefined) return applyTemplate(summary, values);
   const inputs = JSON.stringify([values.otherFields, namesOf(values)]);
   const known = lastTraced.get(summary);
   if (known?.inputs === inputs) return known.contents;

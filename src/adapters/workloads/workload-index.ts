@@ -42,6 +42,8 @@ export class WorkloadIndex {
   readonly #unresolved = new Map<string, WorkloadSummary>();
   readonly #rolloutsByTemplate = new MultiMap();
   readonly #summaries = new Map<string, WorkloadSummary>();
+  /** Saves each list from building thousands of them again. A change to a workload replaces its summary. */
+  readonly #lastViews = new WeakMap<WorkloadSummary, { readonly secret: string; readonly view: Workload }>();
   readonly #bySecret = new MultiMap();
   readonly #unready = new Map<string, UnreadyWorkload>();
   readonly #byAccount = new MultiMap();
@@ -192,19 +194,33 @@ export class WorkloadIndex {
     const found: Workload[] = [];
     for (const key of keys.length > 1 ? keys.toSorted() : keys) {
       const summary = this.#summaries.get(key);
-      const view = summary && this.#toWorkload(summary, secret, pulling.includes(key));
+      const view = summary && this.#viewOf(summary, secret, pulling.includes(key));
       if (view !== undefined && (view.uses.length > 0 || isWatchedByReloader(view))) found.push(view);
     }
     return found;
   }
 
   /** `pulls` is set if its ServiceAccount pulls images with the Secret. */
-  #toWorkload(summary: WorkloadSummary, secret: ResourceName, pulls: boolean): Workload {
-    const { workload, replicas, rollout } = summary;
+  #viewOf(summary: WorkloadSummary, secret: ResourceName, pulls: boolean): Workload {
+    const known = this.#lastViews.get(summary);
+    if (known?.secret === secret && !pulls) return known.view;
     const references: SecretReference[] = summary.references
       .filter((each) => each.secret === secret)
       .map(({ secret: _secret, isUnmounted: _isUnmounted, ...reference }) => reference);
     if (pulls) references.push({ use: 'image pull' });
+    const view = this.#toWorkload(summary, secret, references);
+    // With Flux or Reloader, it also depends on the time or on the Secret's annotations.
+    if (!pulls && (summary.flux ?? summary.reloader) === undefined)
+      this.#lastViews.set(summary, { secret, view });
+    return view;
+  }
+
+  #toWorkload(
+    summary: WorkloadSummary,
+    secret: ResourceName,
+    references: readonly SecretReference[],
+  ): Workload {
+    const { workload, replicas, rollout } = summary;
     // A list builds thousands of these, and V8 is slow to add a field after a spread.
     return {
       kind: workload.kind,

@@ -32,7 +32,7 @@ async function readInStaging(world: FleetWorld): Promise<void> {
   const { kubernetes } = world.staging;
   const reader = structuredClone(kubernetes.object('ExternalSecret', 'media', 'jellyfin'));
   const key = 'db-password';
-  reader.spec.data = [{ secretKey: key, remoteRef: { key: 'kv/data/home/paperless', property: key } }];
+  reader.spec.data = [{ secretKey: 'api-key', remoteRef: { key: 'kv/data/home/paperless', property: key } }];
   kubernetes.put(reader);
   await untilShown(world, '/secret uses home/paperless db-password', 'staging:media/jellyfin');
 }

@@ -304,7 +304,7 @@ describe('a button', () => {
     const card = await ask(world, '/secret rotate home/homarr secret-key', { as: people.requester });
     expect(card.state).toBe('success');
     const status = await ask(world, '/secret status home/homarr', { as: people.viewer });
-    expect(status.text).toContain('home/homarr: every app has the newest version');
+    expect(status.text).toContain('home/homarr has synced the newest version');
     expect(status.entry.ephemeral).toBe(true);
 
     const before = world.kubernetes.object('ExternalSecret', 'home', 'homarr')?.metadata.annotations;

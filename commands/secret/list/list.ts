@@ -104,7 +104,8 @@ export const list = defineCommand({
     // it may only be waiting for a value after its pull request was merged.
     const proposals =
       !isAboutDates && isUnsigned && context.gitops !== undefined && health.notSyncing.size > 0;
-    const notes = proposals ? uncheckedLines(['freezes', 'proposals']) : frozen;
+    const unsigned = uncheckedLines(proposals ? ['freezes', 'writes', 'proposals'] : ['freezes', 'writes']);
+    const notes = isUnsigned && !isAboutDates ? unsigned : frozen;
     const hasGaps = coverage.unread.size > 0;
     return {
       card: listCard(listing, notes, actionsOf(listing)),

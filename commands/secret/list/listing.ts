@@ -127,7 +127,7 @@ async function readFromCaches(
       return [];
     });
   const overview = await readOverview({ ...source, readFailures }, survey, freshness);
-  // Without a signing key, no record can be read, and the list says that elsewhere.
+  // Without a signing key, no record can be read. The command says that once, for all kinds.
   return { ...overview, gaps: [...(context.noSigningKey === undefined ? overview.gaps : []), ...gaps] };
 }
 

@@ -15,7 +15,7 @@ import type { PathStatus } from './reads.ts';
 export function unsignedSources(
   { noSigningKey, gitops }: CommandContext,
   secret: Secret,
-): readonly SignedSource[] {
+): readonly Exclude<SignedSource, 'writes'>[] {
   if (noSigningKey === undefined) return [];
   return [
     ...(gitops !== undefined && secret.target.ready.status !== 'True' ? (['proposals'] as const) : []),

@@ -11,6 +11,7 @@ import type { CommandContext } from './command.ts';
 
 const recordNames = {
   freezes: 'freezes',
+  writes: 'interrupted changes',
   proposals: 'pull requests',
   'role-policies': 'rotation policies of database roles',
 } as const;

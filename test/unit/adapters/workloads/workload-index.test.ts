@@ -55,6 +55,29 @@ test('a workload lists the images of its containers and init containers', () => 
   expect(using('app', [summary])[0]?.images).toEqual(['n8nio/n8n:1', 'restic/restic']);
 });
 
+test('a second look at a workload sees what changed around it', () => {
+  let isMarked = false;
+  const index = new WorkloadIndex({
+    annotationsOf: () => ({ 'reloader.stakater.com/match': String(isMarked) }),
+    watchedByFlux: () => false,
+  });
+  const look = (secret = 'app') => index.using(Namespace.parse('media'), ResourceName.parse(secret));
+  const volumes = [{ name: 'v', secret: { secretName: 'tls' } }];
+  const containers = [{ envFrom: [{ secretRef: { name: 'app' } }], volumeMounts: [{ name: 'v' }] }];
+  index.put(workload('Deployment', 'plain', { pod: { volumes, containers } }));
+  index.put(workload('Deployment', 'watched', { annotations: { 'reloader.stakater.com/search': 'true' } }));
+  expect(look('tls')).toMatchObject([{ uses: ['volume'] }]);
+  expect(look()).toMatchObject([{ uses: ['env'] }, { restartedBy: { who: 'bot' } }]);
+
+  isMarked = true;
+  index.putAccount({ namespace: 'media', name: 'default', pullSecrets: ['app'] });
+  expect(look()).toMatchObject([{ uses: ['env', 'image pull'] }, { restartedBy: { who: 'reloader' } }]);
+
+  isMarked = false;
+  index.removeAccount({ namespace: 'media', name: 'default' });
+  expect(look()).toMatchObject([{ uses: ['env'] }, { restartedBy: { who: 'bot' } }]);
+});
+
 test('a CronJob counts as unready while it has an active Job', () => {
   const index = new WorkloadIndex(noMarks);
   index.put(workload('CronJob', 'idle'));

@@ -89,6 +89,20 @@ test.each<[string, object, string, string]>([
   expect(compareReference(key, open(spec).secretContents(name, keysAt))).toBe(answer);
 });
 
+test.each([
+  ['an extracted path', extract()],
+  ['a path that may be skipped', withNew('Merge', 'app/app')],
+])('a template over %s follows the keys in Vault', (_, spec) => {
+  const merged = { ...spec.target, template: { data: { user: 'app' }, mergePolicy: 'Merge' } };
+  const { secretContents } = open({ ...spec, target: merged });
+  const answerWith = (keys: string[]) =>
+    compareReference(
+      'NEW',
+      secretContents(name, () => keys),
+    );
+  expect([[], ['OLD', 'NEW'], []].map(answerWith)).toEqual(['missing', 'delivered', 'missing']);
+});
+
 test('a Secret that another ExternalSecret merges into may have any key', () => {
   const { secretContents } = open(extract(), target({ name: 'app', creationPolicy: 'Merge' }));
   expect(compareReference('NEW', secretContents(name, keysAt))).toBe('unknown');

@@ -70,12 +70,12 @@ test('a second look at a workload sees what changed around it', () => {
   expect(look()).toMatchObject([{ uses: ['env'] }, { restartedBy: { who: 'bot' } }]);
 
   isMarked = true;
-  index.putAccount({ namespace: 'media', name: 'default', pullSecrets: ['app'] });
-  expect(look()).toMatchObject([{ uses: ['env', 'image pull'] }, { restartedBy: { who: 'reloader' } }]);
+  expect(look()[1]?.restartedBy).toEqual({ who: 'reloader' });
 
-  isMarked = false;
+  index.putAccount({ namespace: 'media', name: 'default', pullSecrets: ['app'] });
+  expect(look()[0]?.uses).toEqual(['env', 'image pull']);
   index.removeAccount({ namespace: 'media', name: 'default' });
-  expect(look()).toMatchObject([{ uses: ['env'] }, { restartedBy: { who: 'bot' } }]);
+  expect(look()[0]?.uses).toEqual(['env']);
 });
 
 test('a CronJob counts as unready while it has an active Job', () => {

@@ -156,6 +156,7 @@ If a command can't read or verify some of the data that it needs, the \`unchecke
 | \`cluster\` | The current state of the Kubernetes cluster |
 | \`vault\` | Information from Vault |
 | \`pods\` | The pods of some workloads |
+| \`apps\` | Whether some pods are stuck or outdated, in \`secret list\` and \`secret todo\`. This doesn't affect \`--exit-code\` |
 | \`dates\` | The ages and policies of some keys in \`secret list\`. This doesn't affect \`--exit-code\` |
 | \`freezes\` | Active freezes |
 | \`grants\` | Whether the bot would let you run the command. Only [without a configuration file](own-login.md#look-without-changing-anything) |

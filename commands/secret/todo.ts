@@ -109,6 +109,7 @@ export const todo = defineCommand({
         ...outdatedFacts(lists),
         unchecked: uncheckedSources(cluster, {
           vault: coverage.unread.size > 0,
+          apps: uncheckedPodLines(lists).length > 0,
           ...([objects, ...lists].some((each) => each.gaps.length > 0) && { cluster: true }),
         }),
       }),

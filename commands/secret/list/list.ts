@@ -10,6 +10,7 @@ import { uncheckedSources } from '../../../src/interfaces/dispatcher/facts/queri
 import { typedCommand } from '../../../src/interfaces/dispatcher/help.ts';
 import { reportFreezes, uncheckedLines } from '../../../src/interfaces/dispatcher/signed-state.ts';
 import { appNotes } from '../../../src/workflows/todo/app-notes.ts';
+import { uncheckedPodLines } from '../../../src/workflows/todo/cards.ts';
 import { parseScopes } from '../policy/scope.ts';
 import { listCard } from './cards.ts';
 import { activeFilters, type Entry, matches } from './entries.ts';
@@ -116,6 +117,7 @@ export const list = defineCommand({
             ? { vault: hasGaps, 'role-policies': hasGaps && isUnsigned }
             : { freezes: freezes === undefined, proposals, dates: hasGaps }),
           pods: catalogs.some(({ survey }) => survey.hasUncheckedApp),
+          apps: uncheckedPodLines(catalogs).length > 0,
         }),
         ...listFacts(listing),
         freezes,

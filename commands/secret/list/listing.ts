@@ -2,6 +2,7 @@
 
 import { type AppSurvey, surveyApps } from '../../../src/changes/apps/survey.ts';
 import { findUnmet } from '../../../src/changes/apps/unmet.ts';
+import { mayHideEmptiedLine } from '../../../src/changes/references/compare.ts';
 import { type Call, within } from '../../../src/core/async/call.ts';
 import { isRecoverable } from '../../../src/core/async/interruption.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
@@ -107,7 +108,8 @@ function onlySuspects(context: CommandContext, survey: AppSurvey): AppSurvey {
     ...findFailing(context, survey).map(({ reader }) => reader),
     ...findUnmet(context, survey, () => []).flatMap(({ readers }) => readers),
   ]);
-  const isKept = (secret: SyncedSecret): boolean => secret.ready.status !== 'True' || broken.has(secret);
+  const isKept = (secret: SyncedSecret): boolean =>
+    secret.ready.status !== 'True' || broken.has(secret) || mayHideEmptiedLine(secret);
   const consumers = survey.consumers.filter(({ reader }) => isKept(reader));
   return { ...survey, secrets: survey.secrets.filter(isKept), consumers };
 }

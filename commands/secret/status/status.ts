@@ -88,7 +88,9 @@ export const status = defineCommand({
     const isWaiting =
       !isReady && (await secretsAwaitingValues(context.gitops, context.call)).has(secret.name);
     const inCluster = await takeInventory(context, secret, paths, target);
-    const unmet = unmetHolders(work.unmet);
+    // If nothing is known to use the Secret, it may be the one that a stuck pod was meant to name.
+    const isUnused = inCluster.others.some(({ reason }) => reason?.code === 'no-workload-found');
+    const unmet = unmetHolders(work.unmet.filter(({ readers }) => isUnused || readers.length > 0));
     const inventory = {
       ...inCluster,
       others: [...withUnmet(unmet, inCluster.others), ...loginHolders(context, secret.name, work)],

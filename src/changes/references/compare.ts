@@ -74,6 +74,11 @@ export function findMissingIn(
   ];
 }
 
+/** Only Vault's key names show whether an empty line of such a template stands for a value. */
+export function mayHideEmptiedLine({ template, reads }: SyncedSecret): boolean {
+  return template !== undefined && reads.some(({ how }) => how === 'extract');
+}
+
 function isDormant({ kind, replicas, isSuspended }: Workload): boolean {
   return replicas === 0 && (runsPods(kind) || isSuspended === true);
 }

@@ -358,6 +358,7 @@ export const CommandResult = z.strictObject({
         'role-policies',
         'confirmations',
         'pods',
+        'apps',
         'dates',
         'grants',
       ]),

@@ -37,18 +37,15 @@ export function workSourceOf<Each extends WorkContext>(context: Each): Each & Wo
 
 /**
  * Reads Vault again. The items carry the name that the user typed, so that their commands cover the same clusters.
- * If no workload uses the Secret, it may be the one that a stuck pod in its namespace was meant to name.
+ * `unmet` also has the pods of its namespace that wait for a Secret which nothing makes.
  */
 export async function readWorkOn(context: WorkContext, { target, name, readers }: Secret): Promise<WorkList> {
   const others = readers.filter(
     (each) => formatPlainName(each) === formatPlainName(target) && each.namespace !== target.namespace,
   );
   const source = workSourceOf(context);
-  const read = (secret: SyncedSecret): Promise<WorkList> => {
-    const isUnused = context.workloads.workloadsUsing(secret.namespace, secret.targetSecret).length === 0;
-    const scope = { secrets: [secret], includes: () => isUnused };
-    return readItems(source, scope, context.call, { maxAgeMs: 0 });
-  };
+  const read = (secret: SyncedSecret): Promise<WorkList> =>
+    readItems(source, { secrets: [secret], includes: () => true }, context.call, { maxAgeMs: 0 });
   const [work, copies, ...elsewhere] = await Promise.all([
     read(target),
     readCopies(context, target),

@@ -120,6 +120,26 @@ test('a Secret that nothing makes is in every view, for those who may see its na
   await remove('absent');
 });
 
+test('a pod that waits for another Secret says nothing about one that an Ingress uses', async () => {
+  const spec = { tls: [{ secretName: 'shop' }] };
+  const metadata = { name: 'shop', namespace: 'ingress' };
+  world.kubernetes.put({ apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata, spec });
+  await write('ingress', { SESSION_SECRET: 'first' });
+  putWorkload('ingress', ['SESSION_SECRET'], 'credentials');
+  await expect.poll(textOf('todo ingress'), soon).toContain('is waiting for Secret credentials');
+  expect(await textOf('status ingress/shop')()).not.toContain('credentials');
+  await remove('ingress');
+});
+
+test('an emptied template line over an extracted path is failing, and a restart asks', async () => {
+  await deploy('emptied');
+  putSecret('emptied', { target: { template: { data: { SESSION_SECRET: '', USER: '{{ .USER }}' } } } });
+  world.vault.write('emptied/shop', { SESSION_SECRET: 'first', USER: 'shop' }, 'ada');
+  await expect.poll(textOf('list emptied --failing'), soon).toContain('SESSION_SECRET');
+  expect(await textOf('sync emptied/shop --restart')()).toContain('Run it anyway?');
+  await remove('emptied');
+});
+
 test('a wrong store is in every view, for those who may see its namespace', async () => {
   await deploy('store');
   putSecret('store', { secretStoreRef: { kind: 'ClusterSecretStore', name: 'valut' } });

@@ -4,6 +4,7 @@ import { surveyApps } from '../../../changes/apps/survey.ts';
 import { findUnmet, type UnmetReference } from '../../../changes/apps/unmet.ts';
 import { readersUsedBy } from '../../../changes/checks/restarts.ts';
 import { formatWorkload } from '../../../changes/delivery/state.ts';
+import { mayHideEmptiedLine } from '../../../changes/references/compare.ts';
 import { findUnreached, missingKeyReason } from '../../../changes/references/holders.ts';
 import { readKeyNames } from '../../../changes/references/key-names.ts';
 import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
@@ -69,11 +70,10 @@ async function findUnmetAfter(
           !isStuck || !readers.flatMap(pathsOf).some((each) => unknown.includes(each)),
       );
   };
-  // Vault is only asked if its other keys could supply one.
-  const suspects = after(() => []);
-  if (suspects.length === 0) return [];
+  // Vault is only asked if its key names can change the answer.
+  const readers = [...after(() => []).flatMap((each) => each.readers), ...secrets.filter(mayHideEmptiedLine)];
+  if (readers.length === 0) return after(() => undefined);
   const { vault, call } = context;
-  const readers = suspects.flatMap((each) => each.readers);
   return after(await readKeyNames(vault, readers, call).catch(fallBackTo(() => undefined, call)));
 }
 

@@ -130,6 +130,9 @@ describe('secret list', () => {
     const answer = await report(harness, 'secret list media');
     expect(shownText(answer)).toContain('Couldn’t check the pods of 2 workloads');
     expect(isFailing(answer)).toBe(true);
+    expect(answer.result.unchecked).toEqual(['pods', 'apps']);
+    const todo = await report(harness, 'secret todo media');
+    expect([todo.result.unchecked, isFailing(todo)]).toEqual([['apps'], false]);
   });
 
   test.each([
@@ -144,7 +147,7 @@ describe('secret list', () => {
       'at most 20 requests during a large outage',
       600,
       600,
-      { requests: 20, skippedWorkloads: 0, unchecked: ['pods'] },
+      { requests: 20, skippedWorkloads: 0, unchecked: ['pods', 'apps'] },
     ],
   ])('makes %s', async (_what, apps, unready, expected) => {
     const harness = openHarness();

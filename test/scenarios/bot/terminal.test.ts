@@ -122,7 +122,7 @@ describe('without a signing key', () => {
   const over = { signing: undefined };
 
   test.each([
-    ['secret list', 'freezes', 'Couldn’t check freezes and interrupted changes'],
+    ['secret list', 'freezes', 'Couldn’t check freezes, interrupted changes'],
     ['vault status', 'freezes', 'Couldn’t check freezes'],
     ['secret activity', 'freezes', 'Couldn’t check freezes and pull requests'],
     ['vault readiness', 'confirmations', 'no signing key'],

@@ -89,7 +89,9 @@ export const status = defineCommand({
       !isReady && (await secretsAwaitingValues(context.gitops, context.call)).has(secret.name);
     const inCluster = await takeInventory(context, secret, paths, target);
     // If nothing is known to use the Secret, it may be the one that a stuck pod was meant to name.
-    const isUnused = inCluster.others.some(({ reason }) => reason?.code === 'no-workload-found');
+    const isUnused = inCluster.others.some(
+      (each) => each.reason?.code === 'no-workload-found' && !inCluster.neighbours.has(each),
+    );
     const unmet = unmetHolders(work.unmet.filter(({ readers }) => isUnused || readers.length > 0));
     const inventory = {
       ...inCluster,

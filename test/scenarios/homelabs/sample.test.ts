@@ -9,6 +9,7 @@ import type { Story } from './run/play.ts';
 const found = [
   'radarr (template: own names, policy: deletion policy, workload: CronJob, mistake: path typo)',
   'lidarr (restarts: by Reloader, action: write in Vault); sonarr (reads: find, takes: envFrom)',
+  'wiki (reads: several paths, mistake: other namespace); paperless (reads: several paths)',
 ].map((line, at) => ({ namespace: namespaceOf(1000 + at), apps: line.split(';').map(parseApp) }));
 
 test('the views agree with the pods and with each other, for a fixed sample of generated apps', async () => {

@@ -29,7 +29,7 @@ const PodBaseline = z.strictObject({
   revisions: z.array(z.string()),
   /** When the last of its containers started, by the node's clock. */
   lastStartAt: z.number(),
-  /** How long its pods took to become ready. Absent if none was ready. */
+  /** How long its pods took to become ready. Absent if none was serving. */
   startMs: z.number().optional(),
 });
 

@@ -18,6 +18,7 @@ function hasStarted({ runningSince, lastExit, startError }: Container): boolean 
   return runningSince !== undefined || (lastExit !== undefined && startError !== 'start-error');
 }
 
-export function isStartErrorAbout({ startErrorSecrets = [] }: Container, secrets: Secrets): boolean {
-  return startErrorSecrets.some((secret) => secrets?.includes(secret) ?? true);
+/** A new value doesn't remove a key, so one that is missing says nothing about it. */
+export function isStartErrorAbout({ startErrorSecrets = [], lacks }: Container, secrets: Secrets): boolean {
+  return lacks === undefined && startErrorSecrets.some((secret) => secrets?.includes(secret) ?? true);
 }

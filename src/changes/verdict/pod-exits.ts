@@ -1,7 +1,7 @@
 /** Decides whether a container's exit is evidence against the value that its pod was given. */
 
 import type { Container, ContainerExit, Pod } from '../../core/ports/pods.ts';
-import type { Excuse } from '../../core/reasons/pods.ts';
+import type { Excuse, PodProblem } from '../../core/reasons/pods.ts';
 
 export interface ExitRules {
   /** The Secrets that have the value. If absent, every Secret counts. */
@@ -10,6 +10,10 @@ export interface ExitRules {
   readonly peersSwitchedAt?: number | undefined;
   /** A time at which the pods that existed then were running. */
   readonly runningAt?: number | undefined;
+  /** Whether some pod works with the value, and hasn't crashed with it. */
+  readonly hasWorkingPod?: boolean | undefined;
+  /** An exit that was excused earlier. It stays so after the working pods have gone. */
+  readonly excused?: PodProblem | undefined;
 }
 
 /** After a run this long, the kubelet no longer treats an exit as part of a crash loop. */
@@ -30,7 +34,22 @@ export function findExcuse(pod: Pod, container: Container, rules: ExitRules): Ex
   // An app may reject a value with any exit code, or get it from another container. It then exits at every start.
   if (isRepeated(container, lastExit)) return undefined;
   if (!mayHaveValue(pod, container, rules.secrets)) return 'other-container';
-  return !lastExit.isOutOfMemory && stoppedExitCodes.includes(lastExit.exitCode) ? 'stopped' : undefined;
+  if (wasStopped(lastExit)) return 'stopped';
+  return isAlone(pod, container, rules) ? 'alone' : undefined;
+}
+
+function isAlone(
+  pod: Pod,
+  { name, restartCount, runningSince }: Container,
+  { hasWorkingPod, excused }: ExitRules,
+): boolean {
+  const isSame =
+    excused?.pod === pod.name && excused.container === name && excused.restartCount === restartCount;
+  return hasWorkingPod === true || (isSame && runningSince !== undefined);
+}
+
+function wasStopped({ isOutOfMemory, exitCode }: ContainerExit): boolean {
+  return !isOutOfMemory && stoppedExitCodes.includes(exitCode);
 }
 
 /** An app may exit with an error as its node shuts down, and afterwards until its database is up again. */

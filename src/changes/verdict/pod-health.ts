@@ -105,10 +105,10 @@ function problemsOf(pod: Pod, rules: HealthRules): readonly DatedProblem[] {
     return [{ problem: { cause: phase, pod: name, ...unrelated }, since }];
   const unlessStarted = hasStartedWith(pod, rules.secrets) ? {} : unrelated;
   const found = pod.containers.flatMap((container): readonly PodProblem[] => {
-    const { startError: cause, isInit, runningSince } = container;
+    const { startError: cause, isInit, runningSince, lacks } = container;
     if (cause !== undefined) {
       const excuse = isStartErrorAbout(container, rules.secrets) ? {} : unrelated;
-      return [{ cause, pod: name, container: container.name, isInit, ...excuse }];
+      return [{ cause, pod: name, container: container.name, isInit, ...excuse, ...(lacks && { lacks }) }];
     }
     const problem = exitProblem(pod, container, rules);
     const isOver = runningSince !== undefined && isExitOver(problem?.excuse, isReady);
@@ -128,7 +128,8 @@ function problemsOf(pod: Pod, rules: HealthRules): readonly DatedProblem[] {
  * the app needs its time to start. Any other exit mustn't hide that the app never becomes ready.
  */
 function isExitOver(excuse: PodProblem['excuse'], isReady: boolean): boolean {
-  return excuse === 'other-container' || excuse === 'peer' || (excuse !== undefined && isReady);
+  const needsTime = excuse === 'node' || excuse === 'stopped' || excuse === 'no-pod';
+  return needsTime ? isReady : excuse !== undefined;
 }
 
 function exitProblem(pod: Pod, container: Container, rules: HealthRules): PodProblem | undefined {

@@ -5,6 +5,7 @@ import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import type { VaultPath } from '../../core/names/names.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import type { StepContext } from '../../engine/operation.ts';
+import { pathStateOf } from '../../keys/state/path.ts';
 import { isVerifiedEverywhere } from '../delivery/inventory.ts';
 import { type TargetedDelivery, unverifiableHolder } from '../delivery/state.ts';
 import type { VersionState } from './state.ts';
@@ -17,25 +18,32 @@ export async function noteNewerVersion(context: StepContext<VersionState>): Prom
   if (write.version !== undefined) await checkNewest(context, { path, version: write.version }, true);
 }
 
-/** Adds an unverifiable holder if the version isn't the newest, because the Secrets may then have either. */
+/**
+ * Adds an unverifiable holder if the version isn't the newest, because the Secrets may then have either. Without
+ * `version`, the delivery was planned for the verified one.
+ */
 export async function checkNewest(
   context: StepContext<TargetedDelivery>,
-  { path, version }: { readonly path: VaultPath; readonly version: number },
+  { path, version }: { readonly path: VaultPath; readonly version?: number | undefined },
   needsAnswer: boolean,
 ): Promise<void> {
   const { vault, clock, state } = context;
   if (!isVerifiedEverywhere(state)) return;
   const { target, others = [] } = state;
-  const note = (reason: Extract<Reason, { code: 'newer-version' | 'newest-unchecked' }>): void => {
-    const name = `${version} of ${vault.mount}/${path}`;
+  const note = (
+    own: number | undefined,
+    reason: Extract<Reason, { code: 'newer-version' | 'newest-unchecked' }>,
+  ): void => {
+    const name = `${own} of ${vault.mount}/${path}`;
     context.update({ others: [...others, unverifiableHolder({ kind: 'Version', name, reason })] });
   };
   const call = context.within(timeoutMs);
   try {
-    const { currentVersion } = await retryWhileUnavailable(clock, call, () => vault.metadata(path, call));
-    if (currentVersion > version) note({ code: 'newer-version', newest: currentVersion, target });
+    const metadata = await retryWhileUnavailable(clock, call, () => vault.metadata(path, call));
+    const [own, newest] = [version ?? pathStateOf(metadata).delivered, metadata.currentVersion];
+    if (own !== undefined && newest > own) note(own, { code: 'newer-version', newest, target });
   } catch (error) {
     if (!isRecoverable(error, context.call)) throw error;
-    if (needsAnswer) note({ code: 'newest-unchecked', error: error.problem, target });
+    if (needsAnswer) note(version, { code: 'newest-unchecked', error: error.problem, target });
   }
 }

@@ -5,7 +5,7 @@ import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { describeUnknown, isKnownError, isTransient, transientCodes } from '../../core/errors.ts';
 import { type KeyName, VaultPath } from '../../core/names/names.ts';
 import type { MetadataChange, MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
-import { isInLaterPod } from '../../core/reasons/pods.ts';
+import { isInLaterPod, staysVerified } from '../../core/reasons/pods.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { unrecordedWrites } from '../../keys/catalog/unrecorded-writes.ts';
 import {
@@ -222,6 +222,7 @@ export async function retractVerifiedVersion(
   // A pod that was created after the check may have started with a newer version.
   const failing = delivery.consumers.filter(isFailingConsumer);
   const isOnlyLater = failing.length > 0 && failing.every(({ reason }) => isInLaterPod(reason));
+  if (isOnlyLater && failing.every(({ reason }) => staysVerified(reason))) return;
   const call = context.within(retractTimeoutMs);
   try {
     await updateHistory({ vault: context.vault, call }, path, (metadata) =>

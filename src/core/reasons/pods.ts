@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { capitalise } from '../cards/card.ts';
-import { count, plural } from '../text.ts';
+import { count, listKeys, plural } from '../text.ts';
 import { type ReasonIn, withParameters } from './table.ts';
 
 /** Why a pod's problem is no evidence against its value. Each completes "… doesn't blame the new value, because …". */
@@ -11,6 +11,7 @@ const excuses = {
   stopped: 'the container stopped only once, and without an error',
   'other-container': 'that container doesn’t read it',
   peer: 'another workload that uses it hadn’t restarted yet',
+  alone: 'it exited only once, while other pods worked with it',
   'no-pod': 'the failure isn’t in a container that started with it',
 } as const;
 
@@ -36,6 +37,8 @@ export const PodProblem = z.strictObject({
   exitCode: z.int().optional(),
   restartCount: z.int().optional(),
   excuse: Excuse.optional(),
+  /** The Secret, or the key in it, that the container waits for. */
+  lacks: z.strictObject({ secret: z.string(), key: z.string().optional() }).optional(),
 });
 
 export type PodProblem = z.infer<typeof PodProblem>;
@@ -91,10 +94,29 @@ export const podReasons = {
         ? `checking that the new pods keep running for ${reason.seconds} s`
         : `waiting for old pod ${reason.terminating} to finish terminating`,
   ),
-  /** `isLaterPod` is set if the pod was created after the rollout had been verified. */
+  /**
+   * `isLaterPod` is set if the pod was created after the rollout had been verified. `staysVerified` is set too if the
+   * watch found that while other pods served.
+   */
   'pod-failing': withParameters(
-    { problem: PodProblem, ...failure, isLaterPod: z.literal(true).optional() },
+    {
+      problem: PodProblem,
+      ...failure,
+      isLaterPod: z.literal(true).optional(),
+      staysVerified: z.literal(true).optional(),
+    },
     (reason) => `${describePodProblem(reason.problem)}, and ${describeServing(reason.serving)}`,
+  ),
+  /** A pod of a later rollout fails. `wasVerified` is set if the change's own pods had been verified. */
+  'rollout-replaced': withParameters(
+    { problem: PodProblem, serving: z.int(), wasVerified: z.boolean() },
+    (reason) =>
+      `in that rollout, ${describePodProblem(reason.problem)}, and ${describeServing(reason.serving)}`,
+  ),
+  /** The bot only watches the verified pods, because a later one may have this version. */
+  superseded: withParameters(
+    { newest: z.int() },
+    ({ newest }) => `this version is no longer the newest, so a later pod’s failure may be due to v${newest}`,
   ),
   /** The controller created no new pod, for example because of a quota. Only the previous release reads `excuse`. */
   'pods-not-created': withParameters(
@@ -158,13 +180,18 @@ export function isInLaterPod(reason: Coded): boolean {
   return isFailure(reason) && reason.code === 'pod-failing' && reason.isLaterPod === true;
 }
 
-/** Whether the pods are held up by something that no value can change, such as their image or a quota. */
+export function staysVerified(reason: Coded): boolean {
+  return isFailure(reason) && reason.code === 'pod-failing' && reason.staysVerified === true;
+}
+
+/** Whether the pods are held up by something other than the value, such as their image, a quota or another release. */
 export function isUnrelatedToValue(reason: Coded): boolean {
   if (!isPodReason(reason)) return false;
   // Every pod is briefly unready before its containers start.
   if (reason.code === 'pod-starting')
     return reason.problem.excuse === 'no-pod' && reason.problem.cause !== 'not-ready';
-  return reason.code === 'pods-refused' || (isFailure(reason) && excuseOf(reason) === 'no-pod');
+  if (isFailure(reason)) return excuseOf(reason) === 'no-pod';
+  return reason.code === 'pods-refused' || reason.code === 'rollout-replaced';
 }
 
 /** Describes a failure that may be over. */
@@ -215,7 +242,7 @@ function describePodProblem(problem: PodProblem, yet = ''): string {
     case 'out-of-memory':
       return `${subject} ran out of memory${restarts}`;
     case 'config-error':
-      return `${subject} can’t start because of its configuration, such as ${nameMissing(problem)}`;
+      return `${subject} can’t start because ${describeConfigError(problem)}`;
     case 'start-error':
       return `${subject} can’t be started by the container runtime`;
     case 'image-pull':
@@ -229,8 +256,12 @@ function describePodProblem(problem: PodProblem, yet = ''): string {
   }
 }
 
-function nameMissing({ excuse }: PodProblem): string {
-  return excuse === 'no-pod' ? 'a missing ConfigMap or another missing Secret' : 'a missing Secret key';
+function describeConfigError({ lacks, excuse }: PodProblem): string {
+  if (lacks !== undefined)
+    return `Secret ${lacks.secret} ${lacks.key === undefined ? 'doesn’t exist' : `lacks ${listKeys([lacks.key])}`}`;
+  const missing =
+    excuse === 'no-pod' ? 'a missing ConfigMap or another missing Secret' : 'a missing Secret key';
+  return `of its configuration, such as ${missing}`;
 }
 
 function describeUnready({ excuse }: PodProblem, yet: string): string {

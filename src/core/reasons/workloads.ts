@@ -55,6 +55,17 @@ export const workloadReasons = {
 
   // During a delivery.
   'single-replica': { it: 'has one replica, so it is unavailable during the restart' },
+  'shares-budget': withParameters(
+    { preventedBy: z.enum(['reloader', 'server']).optional() },
+    ({ preventedBy }) => {
+      if (preventedBy === undefined)
+        return { it: 'takes turns with the other workloads under its PodDisruptionBudget' };
+      const cause = preventedBy === 'server' ? 'the server refuses their old value' : 'Reloader doesn’t wait';
+      return {
+        it: `may be down together with the other workloads under its PodDisruptionBudget, because ${cause}`,
+      };
+    },
+  ),
   'secret-unchanged': { verb: 'keeps the previous value because its Secret has not synced the new version' },
   'reloader-idle': { was: 'not restarted by Reloader' },
   'restart-unwatched': withParameters(

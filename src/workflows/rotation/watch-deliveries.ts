@@ -2,8 +2,8 @@
 
 import type { Delivery } from '../../changes/delivery/deliveries.ts';
 import { watchIntervalMs, watchPods } from '../../changes/delivery/pods/watch.ts';
-import { type ConsumerProgress, isFailingConsumer } from '../../changes/delivery/state.ts';
-import { retractVerifiedVersion } from '../../changes/write/record-version.ts';
+import type { ConsumerProgress } from '../../changes/delivery/state.ts';
+import { watchVersion } from '../../changes/write/watch-version.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import { poll } from '../../core/async/poll.ts';
 import type { WatchContext } from '../../engine/operation.ts';
@@ -25,12 +25,19 @@ export function watchDeliveries(
       const { index, view, consumers, written } = delivery;
       const { clock, call, log, onGap } = context;
       const { workloads, vault } = context.portsFor(() => (written ? [written.path] : []), view);
-      const inView = { workloads, vault, clock, call, log, within: (ms: number) => context.within(ms) };
-      const changed = await watchPods({ ...inView, onGap }, consumers, 0);
-      if (changed === undefined) return [];
-      if (written !== undefined && changed.some(isFailingConsumer))
-        await retractVerifiedVersion(inView, written, { consumers: changed });
-      return [[index, changed] as const];
+      const inView = {
+        workloads,
+        vault,
+        clock,
+        call,
+        log,
+        onGap,
+        within: (ms: number) => context.within(ms),
+      };
+      const changed = await (written
+        ? watchVersion(inView, written, consumers, 0)
+        : watchPods(inView, consumers, 0));
+      return changed === undefined ? [] : [[index, changed] as const];
     });
     const changed = new Map(changes.flat());
     return changed.size > 0 ? changed : undefined;

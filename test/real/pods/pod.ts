@@ -23,6 +23,7 @@ interface ContainerStatus {
 export interface Pod {
   readonly metadata: {
     readonly name: string;
+    readonly uid: string;
     readonly namespace: string;
     readonly deletionTimestamp?: string;
   };

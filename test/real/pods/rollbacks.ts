@@ -2,13 +2,15 @@
 
 import { expect } from 'vitest';
 import { findLeaks } from '../../scenarios/bot/find-leaks.ts';
+import { applyManifests } from '../servers/manifests.ts';
 import { until } from '../servers/until.ts';
 import { vaultCall } from '../support.ts';
-import { type AppOptions, scripts } from './app-manifests.ts';
+import { type AppOptions, scripts, workloadManifest } from './app-manifests.ts';
 import type { App } from './apps.ts';
 import { alertSeat, openChat, type Shown } from './chat.ts';
 import { rotate } from './commands.ts';
 import type { Installation } from './install-bot.ts';
+import { isReady, listPods } from './pod.ts';
 import { scenario } from './scenario.ts';
 import { readWorkerOutput, workerNamespace } from './worker-output.ts';
 
@@ -70,6 +72,31 @@ export function rollbacks(): void {
     expect(await app.valueInVault(4)).toBeUndefined();
     expect(await app.valueInVault()).not.toBe(app.initialValue);
   });
+
+  scenario(
+    'after a crash, the other workload under its budget keeps its pod',
+    async ({ bot, apps, chat }) => {
+      const { namespace } = apps;
+      const options = { kind: 'StatefulSet', script: scripts.crashesAfterStart } as const;
+      const app = await apps.start(options);
+      const container = { envFrom: [{ secretRef: { name: 'web' } }] };
+      const selector = { matchExpressions: [{ key: 'app', operator: 'Exists' }] };
+      await applyManifests(bot.cluster.adminApi, [
+        workloadManifest(namespace, { ...options, name: 'web2', container }),
+        {
+          apiVersion: 'policy/v1',
+          kind: 'PodDisruptionBudget',
+          metadata: { namespace, name: 'web' },
+          spec: { minAvailable: 1, selector },
+        },
+      ]);
+      const second = async () => (await listPods(bot.cluster, namespace, 'web2')).find(isReady)?.metadata.uid;
+      const before = await until(second, { what: 'the second pod', deadlineMs: 90_000 });
+      expect((await chat.ask(`${rotate(app)} --dry-run`)).text).toContain('takes turns');
+      await expectRolledBack(bot, app, await chat.ask(rotate(app)));
+      expect(await second()).toBe(before);
+    },
+  );
 
   for (const [what, options] of Object.entries(rejecting)) {
     scenario(`${what} that rejects its value is rolled back`, async ({ bot, apps, chat }) => {

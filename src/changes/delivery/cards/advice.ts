@@ -50,7 +50,7 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
           [
             whenToSync(state, isFrozen),
             botCommand('secret sync', { target: withoutCluster(target) }),
-            ' to finish the update.',
+            isHeldByBudget(state) ? '.' : ' to finish the update.',
           ],
         ]
       : []),
@@ -126,6 +126,7 @@ const waits: Readonly<Partial<Record<Reason['code'] | 'unknown', string>>> = {
   'old-pod-running': 'When the old pods have stopped, run ',
   'still-rolling-out': 'When the rollout has finished, run ',
   recovered: 'Run ',
+  'rollout-replaced': 'When that rollout works, run ',
   'wait-cancelled': 'If the new value stays after all, run ',
 };
 
@@ -134,11 +135,19 @@ export function whenToSync(state: DeliveryState, isFrozen: boolean): string {
   if (isFrozen) return 'After the freeze is lifted, run ';
   if (!hasFailure(state) && state.others?.some(({ kind }) => kind === clusterKind) === true)
     return 'When every cluster is available, run ';
+  if (isHeldByBudget(state))
+    return 'The other workloads under its PodDisruptionBudget weren’t restarted, because they may fail too. To go on with them, run ';
   const open = state.consumers.filter(({ by, state: progress }) => by !== 'nobody' && progress !== 'ready');
   const [code, another] = new Set(open.map(({ reason }) => reason?.code ?? 'unknown'));
   const wait = another === undefined ? waits[code ?? 'unknown'] : undefined;
   if (wait !== undefined) return wait;
   return isOnlyHeldBack(state) ? 'When you are ready, run ' : 'After you fix the problem, run ';
+}
+
+function isHeldByBudget({ consumers }: DeliveryState): boolean {
+  return consumers.some(
+    ({ reason }) => reason?.code === 'restart-skipped' && reason.cause.code === 'budget-used-up',
+  );
 }
 
 function isOnlyHeldBack(state: DeliveryState): boolean {

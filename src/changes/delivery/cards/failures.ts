@@ -4,6 +4,7 @@ import { sentence } from '../../../core/cards/card.ts';
 import { describeEarlierHealth, excuseOf, isUnrelatedToValue } from '../../../core/reasons/pods.ts';
 import { describeReason } from '../../../core/reasons/reason.ts';
 import { nameOrCount, plural } from '../../../core/text.ts';
+import { wasReplaced } from '../pods/blame.ts';
 import { type ConsumerProgress, type FailingConsumer, formatWorkload, isFailingConsumer } from '../state.ts';
 
 /** The card's steps describe any further workloads. */
@@ -30,6 +31,20 @@ export function describeFailing(
     ? `${plural(suspect.length, 'is', 'are')} failing after the change of ${value}`
     : `${predicateOf(suspect)} with the new ${value}`;
   return { title: `${names} ${predicate}`, why: sentences.join(' ') };
+}
+
+/** Returns undefined unless a rollout that isn't the change's own is failing. */
+export function describeReplaced(
+  consumers: readonly ConsumerProgress[],
+  value: string,
+): ReturnType<typeof describeFailing> {
+  const [first] = consumers.filter(wasReplaced);
+  if (first?.reason?.code !== 'rollout-replaced') return undefined;
+  const name = formatWorkload(first);
+  const title = first.reason.wasVerified
+    ? `This result is out of date: ${name} is failing after another rollout`
+    : `Another rollout of ${name} took over before the change of ${value} was verified`;
+  return { title, why: sentence(describeReason(first.reason)) };
 }
 
 function predicateOf(failing: readonly FailingConsumer[]): string {

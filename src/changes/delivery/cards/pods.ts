@@ -4,16 +4,20 @@ import { type Card, sentence, type Text } from '../../../core/cards/card.ts';
 import { shell } from '../../../core/cards/shell-command.ts';
 import { locate, noFocus } from '../../../core/names/locate.ts';
 import { describeRestart } from '../../../core/reasons/pods.ts';
+import { describeReason } from '../../../core/reasons/reason.ts';
 import type { Context } from '../../../engine/operation.ts';
 import { visibleNamespaces } from '../../../engine/permissions/permissions.ts';
 import { type ConsumerProgress, formatWorkload } from '../state.ts';
 
 const maxDescribed = 3;
 
+/** Describes the exits and failures that aren't held against the value. */
 export function excusedRestartLines(consumers: readonly ConsumerProgress[]): readonly Text[] {
-  return consumers
-    .flatMap(({ excusedRestart }) => (excusedRestart === undefined ? [] : describeRestart(excusedRestart)))
-    .slice(0, maxDescribed);
+  const lines = consumers.flatMap(({ excusedRestart, reason }) => [
+    ...(excusedRestart === undefined ? [] : [describeRestart(excusedRestart)]),
+    ...(reason?.code === 'superseded' ? [sentence(describeReason(reason))] : []),
+  ]);
+  return [...new Set(lines)].slice(0, maxDescribed);
 }
 
 /** The bot has no permission to delete a pod. */

@@ -20,7 +20,7 @@ import {
   hasFailure,
   isUpToDate,
 } from '../state.ts';
-import { describeFailing } from './failures.ts';
+import { describeFailing, describeReplaced } from './failures.ts';
 import { nameWorkloads, partitionByAction } from './workloads.ts';
 
 export interface DeliveryProblem {
@@ -50,6 +50,7 @@ export function findProblem(
   return (
     describeFailing(state.consumers, value) ??
     describeRefusedLogins(state) ??
+    describeReplaced(state.consumers, value) ??
     findStepProblem(cause, value) ??
     describeOpenLogins(state) ??
     findOtherProblem(openOthers(state), value)

@@ -8,6 +8,7 @@ import { type Reason, withClause } from '../../../core/reasons/reason.ts';
 import type { SkipCause } from '../../../core/reasons/skips.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import { findOtherHolders, isMountOnly, uniqueHolders } from '../other-holders.ts';
+import { withTurnNotes } from '../pods/turns.ts';
 import {
   type DeliveryState,
   formatWorkload,
@@ -91,18 +92,20 @@ export async function previewDelivery(
         isMountOnly(each) && (mode === 'all' || isOtherLogin) ? { ...each, state: 'unverifiable' } : each,
     ),
   ]);
+  const databaseUsers = databases === undefined ? [] : planDatabaseUsers(databases, mode === 'all');
+  const planned = planConsumers(consumers, {
+    ...rules,
+    allowed: (namespace) => mayRestart(permissions, actor, namespace),
+    policyStatusOf,
+  });
   return {
     readers: readers.map((reader) =>
       recipients.hasRefreshed?.(reader) === true
         ? { namespace: reader.namespace, name: reader.name, state: 'live' }
         : holdBackUnnamed(context, planReader(reader, reasonToSkip(reader), doubtAbout?.(reader))),
     ),
-    databaseUsers: databases === undefined ? [] : planDatabaseUsers(databases, mode === 'all'),
-    consumers: planConsumers(consumers, {
-      ...rules,
-      allowed: (namespace) => mayRestart(permissions, actor, namespace),
-      policyStatusOf,
-    }),
+    databaseUsers,
+    consumers: await withTurnNotes(context, planned, { locksOutOldPods, databaseUsers }),
     ...(allOthers.length > 0 && { others: [...allOthers] }),
     ...planClusters(context, isPassword),
     ...(locksOutOldPods && { locksOutOldPods }),

@@ -1,11 +1,11 @@
 /** Finds the workloads that may share a PodDisruptionBudget. */
 
+import { type Call, within } from '../../../core/async/call.ts';
 import { fallBackTo } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
-import { runsPods } from '../../../core/ports/workloads.ts';
+import { runsPods, type Workloads } from '../../../core/ports/workloads.ts';
 import { type ConsumerProgress, formatWorkload } from '../state.ts';
 import { workloadNameOf } from '../steps/prepare.ts';
-import type { RecheckContext } from './recheck.ts';
 
 const listTimeoutMs = 5_000;
 
@@ -18,24 +18,45 @@ export interface Budgets {
   readonly names: readonly string[] | undefined;
 }
 
+export interface BudgetContext {
+  readonly workloads: Pick<Workloads, 'budgetsOf'>;
+  readonly call: Call;
+}
+
 /** Returns the budgets of each workload that runs pods. */
 export async function findBudgets(
-  context: RecheckContext,
+  context: BudgetContext,
   consumers: readonly ConsumerProgress[],
 ): Promise<ReadonlyMap<string, Budgets>> {
   const workloads = consumers.filter((each) => runsPods(each.kind));
-  const call = workloads.length === 0 ? context.call : context.within(listTimeoutMs);
   const found = await mapConcurrently(workloads, maxConcurrentLists, async (each) => {
     const { namespace } = each;
-    const names = await context.workloads
-      .budgetsOf(workloadNameOf(each), call)
-      .catch(fallBackTo(undefined, context.call));
+    const names = await within(context.call, listTimeoutMs, 'listing PodDisruptionBudgets', (call) =>
+      context.workloads.budgetsOf(workloadNameOf(each), call),
+    ).catch(fallBackTo(undefined, context.call));
     return [
       formatWorkload(each),
       { namespace, names: names?.map((name) => `${namespace}/${name}`) },
     ] as const;
   });
   return new Map(found);
+}
+
+/** Like `findBudgets`, but a workload that is alone in its namespace shares none, and costs no request. */
+export function findSharedBudgets(
+  context: BudgetContext,
+  consumers: readonly ConsumerProgress[],
+): Promise<ReadonlyMap<string, Budgets>> {
+  const groups = Map.groupBy(
+    consumers.filter(({ kind }) => runsPods(kind)),
+    ({ namespace }) => namespace,
+  );
+  return findBudgets(context, [...groups.values()].filter(({ length }) => length > 1).flat());
+}
+
+/** Whether both are known to be under the same budget. */
+export function shareBudget(one: Budgets | undefined, other: Budgets | undefined): boolean {
+  return one?.names?.some((name) => other?.names?.includes(name)) === true;
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Sorts a workload's pods into those from before its restart and those that have the new value. */
 
 import type { Pod } from '../../../core/ports/pods.ts';
-import { EarlierHealth, type PodProblem } from '../../../core/reasons/pods.ts';
+import type { EarlierHealth } from '../../../core/reasons/pods.ts';
 import { describeReason, type Reason } from '../../../core/reasons/reason.ts';
 import { countServing, findFailure, findPodProblem, type HealthRules } from '../../verdict/pod-health.ts';
 import { usualStartMs } from '../../verdict/pod-starts.ts';
@@ -20,7 +20,7 @@ export function podBaselineOf(
     health: healthOf(pods, rules),
     revisions: revisionsOf(pods),
     lastStartAt: starts.reduce((latest, each) => Math.max(latest, each), 0),
-    startMs: usualStartMs(pods),
+    startMs: usualStartMs(pods.filter((pod) => countServing([pod], rules) === 1)),
   };
 }
 
@@ -62,12 +62,24 @@ export function oldPodReason(old: readonly Pod[]): Extract<Reason, { code: 'old-
   return pod && { code: 'old-pod-running', pod: pod.name, oldPods: old.length, isTerminating };
 }
 
-export function failureReason(
-  { before }: ConsumerProgress,
-  problem: PodProblem,
-  serving: number,
-): Extract<Reason, { code: 'pod-failing' }> {
-  return { code: 'pod-failing', problem, serving, before: before?.health };
+/**
+ * A later restart overwrites the annotation, and its pods may date from the very second of the change. Once the rollout
+ * is complete, they count as new: their template came after the bot's own restart, which came after the sync.
+ */
+export function withLaterRestart(
+  pods: readonly Pod[],
+  newPods: NewPods,
+  before: PodBaseline | undefined,
+): NewPods {
+  const isLater = ({ phase, restartMark, revision = '', createdAt }: Pod): boolean =>
+    phase === 'active' &&
+    restartMark !== undefined &&
+    before?.revisions.includes(revision) === false &&
+    createdAt >= Math.floor(newPods.since / 1_000) * 1_000;
+  const later = revisionsOf(podsWithOldValue(pods, newPods).filter(isLater));
+  if (newPods.mark === undefined || later.length !== 1) return newPods;
+  const known = [...(before?.revisions ?? []), ...revisionsOf(pods)];
+  return { ...newPods, oldRevisions: known.filter((each) => !later.includes(each)) };
 }
 
 /** Returns the consumer in a new state. The reason is also stored in words, which the previous release shows. */

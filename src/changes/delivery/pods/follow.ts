@@ -5,12 +5,7 @@ import { isRecoverable } from '../../../core/async/interruption.ts';
 import { finishedReason } from '../../../core/clock.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
 import type { RolloutBaseline, RolloutOutcome } from '../../../core/ports/workloads.ts';
-import {
-  type CreationRefusal,
-  type FailureReason,
-  isFailure,
-  type PodProblem,
-} from '../../../core/reasons/pods.ts';
+import { type CreationRefusal, isFailure, type PodProblem } from '../../../core/reasons/pods.ts';
 import type { Reason } from '../../../core/reasons/reason.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import {
@@ -29,8 +24,16 @@ import {
   type NewPods,
   settleMsOf,
 } from '../state.ts';
+import { failureReason, findOwnRevisions, ownPods } from './blame.ts';
 import type { WaitCancellation } from './cancellation.ts';
-import { failureReason, isNewPod, oldPodReason, podsWithOldValue, revisionsOf, runOf } from './evidence.ts';
+import {
+  isNewPod,
+  oldPodReason,
+  podsWithOldValue,
+  revisionsOf,
+  runOf,
+  withLaterRestart,
+} from './evidence.ts';
 import { findCreationRefusal, hasNoPods, notCreatedReason } from './not-created.ts';
 import type { Peers } from './peers.ts';
 import { StartProgress } from './start-progress.ts';
@@ -56,8 +59,8 @@ export interface FollowedRestart {
   readonly consumer: ConsumerProgress;
   readonly ticket: RolloutBaseline;
   readonly newPods: NewPods;
-  /** Reports what the workload is waiting for. */
-  readonly show: (reason: Reason) => void;
+  /** Reports what the workload is waiting for, and what a bot pod that takes over needs to know about its pods. */
+  readonly show: (reason: Reason | undefined, newPods: NewPods) => void;
   readonly peers: Peers;
   readonly cancellation: Pick<WaitCancellation, 'isRequested'>;
   /** Tells the requester that the workload needs attention now. Each kind of warning is only posted once. */
@@ -84,6 +87,7 @@ export class PodFollower {
   #seenNow = new Map<string, number>();
   #newPods: NewPods;
   #pods: readonly Pod[] = [];
+  #evidence: Pick<HealthRules, 'hasWorkingPod' | 'excused'> = {};
   /** What the workload was waiting for at the last look. */
   #waitingFor: Reason | undefined;
   /** How long the latest problem of a pod has lasted. */
@@ -106,6 +110,10 @@ export class PodFollower {
   get #settleMs(): number {
     const { state } = this.#context;
     return refusedLogins(state).length > 0 ? 0 : settleMsOf(state);
+  }
+
+  get #rollout(): Pick<ConsumerProgress, 'before' | 'newPods'> {
+    return { before: this.#restart.consumer.before, newPods: this.#newPods };
   }
 
   /** Resolves once the workload has crashed while it may be waiting for another one. */
@@ -132,7 +140,7 @@ export class PodFollower {
         }
         if (outcome?.state === 'gone') return { state: 'unfinished', outcome };
         const reason = await this.#listAndCheck((pods) => this.#checkRollout(pods));
-        if (isFailure(reason)) return { state: 'failed', reason };
+        if (isFinal(reason)) return endedBy(reason);
         if (outcome !== undefined) return this.#giveUp(outcome);
         if (await this.#showAndCheckCancellation(reason)) return cancelled;
       }
@@ -152,7 +160,7 @@ export class PodFollower {
     for (let wanted = replicas; ; ) {
       const reason = await this.#listAndCheck((pods) => this.#checkResult(pods, wanted));
       if (reason?.code === 'rolled-out') return this.#finish(reason);
-      if (isFinalFailure(reason)) return { state: 'failed', reason };
+      if (isFinal(reason)) return endedBy(reason);
       if (deadline.signal.aborted) return this.#giveUp(unsettled);
       if (await this.#showAndCheckCancellation(reasonToShow(reason))) return cancelled;
       if (reason === undefined) {
@@ -166,7 +174,7 @@ export class PodFollower {
   }
 
   #showAndCheckCancellation(reason: Reason | undefined): Promise<boolean> {
-    if (reason !== undefined) this.#restart.show(reason);
+    this.#restart.show(reason, this.#newPods);
     return this.#restart.cancellation.isRequested();
   }
 
@@ -194,13 +202,25 @@ export class PodFollower {
       this.#waitingFor = { code: 'pods-unreadable', error: error.problem };
       return this.#waitingFor;
     }
+    this.#noteEvidence();
     this.#waitingFor = findReason(this.#pods);
     [this.#firstSeen, this.#seenNow] = [this.#seenNow, new Map()];
-    if (this.#warning !== undefined && !this.#hasWarned && !isFailure(this.#waitingFor)) {
+    if (this.#warning !== undefined && !this.#hasWarned && !isFinal(this.#waitingFor)) {
       this.#hasWarned = true;
       await this.#restart.warn(this.#warning);
     }
     return this.#waitingFor;
+  }
+
+  #noteEvidence(): void {
+    const revisions = findOwnRevisions(this.#restart.consumer, this.#newPods, this.#pods);
+    this.#newPods = { ...this.#newPods, revisions };
+    const withValue = this.#pods.filter((pod) => isNewPod(pod, this.#newPods));
+    const rules = this.#rules();
+    this.#evidence = {
+      hasWorkingPod: countServing(withValue, { ...rules, hasWorkingPod: false, excused: undefined }) > 0,
+      excused: findExcusedRestart(withValue, rules),
+    };
   }
 
   /** Returns for how long something has been true at every look. */
@@ -223,6 +243,7 @@ export class PodFollower {
       secrets,
       peersSwitchedAt,
       runningAt,
+      ...this.#evidence,
     };
   }
 
@@ -264,7 +285,8 @@ export class PodFollower {
 
   #checkHealth(pods: readonly Pod[]): Reason | undefined {
     const rules = this.#rules();
-    const problem = findPodProblem(pods, rules)?.problem;
+    const { problem } =
+      findPodProblem(ownPods(pods, this.#rollout), rules) ?? findPodProblem(pods, rules) ?? {};
     if (problem === undefined) return undefined;
     const serving = this.#countServing();
     this.#problemMs = this.#lastedMs(`${problem.pod} ${problem.cause}`);
@@ -274,7 +296,7 @@ export class PodFollower {
     if (share >= warnAfterShare) this.#warning = starting;
     const isDown = share >= 1 && endsOutagesEarly(this.#context.state);
     return isDown || isFailing(problem, this.#problemMs, Number.POSITIVE_INFINITY)
-      ? failureReason(this.#restart.consumer, problem, serving)
+      ? failureReason(this.#rollout, pods, problem, serving)
       : starting;
   }
 
@@ -285,13 +307,16 @@ export class PodFollower {
 
   /** Judges the pods of a rollout that the controller reports as finished. Returns undefined if there are none. */
   #checkResult(pods: readonly Pod[], replicas: number): Reason | undefined {
+    this.#newPods = withLaterRestart(pods, this.#newPods, this.#restart.consumer.before);
     const old = oldPodReason(podsWithOldValue(pods, this.#newPods));
     // The controller has replaced every pod that it is going to, so it must have got the earlier template back.
     if (old?.isTerminating === false)
       return this.#lastedMs('old pods') > 0
         ? { code: 'restart-reverted', pod: old.pod, oldPods: old.oldPods }
         : old;
-    return this.#checkNewPods(pods, replicas, old);
+    // Another rollout's pods have the value too, but only matter once they have replaced those of this one.
+    const own = ownPods(pods, this.#rollout);
+    return this.#checkNewPods(countServing(own, this.#rules()) > 0 ? own : pods, replicas, old);
   }
 
   /** `old` is set if old pods are still terminating. */
@@ -306,7 +331,7 @@ export class PodFollower {
     const settled = ready.filter((pod) => this.#lastedMs(runOf(pod)) >= this.#settleMs);
     // Pods that an autoscaler adds in the meantime don't have to be waited for, unless they fail.
     const needed = Math.min(replicas, current.length);
-    if (isFailure(problem) || ready.length < needed) return problem;
+    if (isFinal(problem) || ready.length < needed) return problem;
     if (replicas > 0 && needed === 0) return undefined;
     this.#newPods = { runningAt: lastStartOf(ready), ...this.#newPods };
     if (settled.length >= needed && old === undefined) return { code: 'rolled-out', replicas };
@@ -319,17 +344,15 @@ export class PodFollower {
    * pods work, a pod counts as failing only if it has been stuck for much of that time.
    */
   #giveUp(outcome: Exclude<RolloutOutcome, { state: 'ready' }>): PodResult {
-    const { consumer } = this.#restart;
     const waitingFor = this.#waitingFor;
     if (outcome.state === 'gone') return { state: 'unfinished', outcome };
     const isAdvancing =
       outcome.state === 'late' && this.#pods.some((pod) => pod.isReady && isNewPod(pod, this.#newPods));
     const isStuck = !isAdvancing || this.#problemMs >= this.#context.state.rolloutMs / 2;
     if (waitingFor?.code === 'pod-starting' && isStuck)
-      return {
-        state: 'failed',
-        reason: failureReason(consumer, afterFullWait(waitingFor.problem), waitingFor.serving),
-      };
+      return endedBy(
+        failureReason(this.#rollout, this.#pods, afterFullWait(waitingFor.problem), waitingFor.serving),
+      );
     if (outcome === unsettled) return this.#giveUpSettling();
     return this.#giveUpRollout(outcome, isAdvancing);
   }
@@ -338,10 +361,7 @@ export class PodFollower {
     outcome: Extract<RolloutOutcome, { state: 'late' | 'failed' }>,
     isAdvancing: boolean,
   ): PodResult {
-    if (outcome.creationRefusal !== undefined) {
-      const reason = this.#notCreated(outcome.creationRefusal);
-      return { state: isFailure(reason) ? 'failed' : 'late', reason };
-    }
+    if (outcome.creationRefusal !== undefined) return endedBy(this.#notCreated(outcome.creationRefusal));
     if (this.#waitingFor?.code === 'update-blocked-by-pod')
       return { state: 'late', reason: this.#waitingFor };
     if (
@@ -377,7 +397,7 @@ export class PodFollower {
     return {
       ...this.#newPods,
       createdUntil,
-      revisions: revisionsOf(ready),
+      revisions: revisionsOf(ownPods(ready, this.#rollout)),
       peersSwitchedAt: peersSwitchedAt && Math.min(peersSwitchedAt, now),
     };
   }
@@ -400,10 +420,16 @@ function lastStartOf(ready: readonly Pod[]): number {
   );
 }
 
-function isFinalFailure(
+const finalCodes = ['pod-failing', 'pods-not-created', 'restart-reverted', 'rollout-replaced'] as const;
+
+function isFinal(
   reason: Reason | undefined,
-): reason is FailureReason | Extract<Reason, { code: 'restart-reverted' }> {
-  return isFailure(reason) || reason?.code === 'restart-reverted';
+): reason is Extract<Reason, { code: (typeof finalCodes)[number] }> {
+  return finalCodes.some((code) => code === reason?.code);
+}
+
+function endedBy(reason: Reason): PodResult {
+  return { state: isFailure(reason) || reason.code === 'restart-reverted' ? 'failed' : 'late', reason };
 }
 
 /** Once the time for a rollout is up, the other workloads have had their chance to get the value. */

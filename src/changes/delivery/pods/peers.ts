@@ -1,5 +1,7 @@
 /** Tracks which of the workloads that restart together have switched to the new value. */
 
+import type { Turns } from './turns.ts';
+
 /**
  * - starting: its new pods aren't ready yet, and haven't crashed.
  * - switched: only new pods have been serving since `at`.
@@ -15,6 +17,11 @@ type PeerState =
  */
 export class Peers {
   readonly #states = new Map<string, PeerState>();
+  readonly #waitsFor: Turns['waitsFor'];
+
+  constructor(waitsFor: Turns['waitsFor'] = () => false) {
+    this.#waitsFor = waitsFor;
+  }
 
   /** Pass no state for a workload that has given up, so that the others don't wait for it. */
   report(name: string, state: PeerState | undefined): void {
@@ -28,11 +35,17 @@ export class Peers {
     return times.length === 0 ? undefined : times.reduce((latest, each) => Math.max(latest, each));
   }
 
-  /** Whether another workload may still switch. One that has crashed may, until it has been tried after the last switch. */
-  isPending(name: string): boolean {
+  /**
+   * Whether another workload may still switch. One that has crashed may, until it has been tried after the last switch.
+   * If this one `hasCrashed`, those that wait for their turn behind a crash don't count, because it may never come.
+   */
+  isPending(name: string, hasCrashed = false): boolean {
+    const crashed = this.#others(name).flatMap(([other, { phase }]) => (phase === 'crashed' ? other : []));
+    const isHeldUp = (other: string): boolean =>
+      hasCrashed && [name, ...crashed].some((each) => this.#waitsFor(other, each));
     return this.#others(name).some(
       ([other, state]) =>
-        state.phase === 'starting' ||
+        (state.phase === 'starting' && !isHeldUp(other)) ||
         (state.phase === 'crashed' && state.at <= (this.lastSwitch(other) ?? Number.NEGATIVE_INFINITY)),
     );
   }

@@ -4,18 +4,18 @@ import { isRecoverable } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
 import { runsPods } from '../../../core/ports/workloads.ts';
-import { isFailure } from '../../../core/reasons/pods.ts';
 import type { Reason } from '../../../core/reasons/reason.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import { countServing, findFailure, findPodProblem } from '../../verdict/pod-health.ts';
 import { consumerState } from '../inventory.ts';
 import type { ConsumerProgress } from '../state.ts';
 import { workloadNameOf } from '../steps/prepare.ts';
-import { failureReason, oldPodReason, podsWithOldValue, withReason } from './evidence.ts';
+import { failureReason, ownPods, withDoubt } from './blame.ts';
+import { isNewPod, oldPodReason, podsWithOldValue, withReason } from './evidence.ts';
 
 export type RecheckContext = Pick<StepContext<never>, 'workloads' | 'clock' | 'call' | 'within'>;
 
-type Rules = Parameters<typeof findFailure>[1];
+export type RecheckRules = Parameters<typeof findFailure>[1];
 
 const listTimeoutMs = 10_000;
 
@@ -35,23 +35,35 @@ export function recheckPods(
   return mapConcurrently(consumers, maxConcurrentLists, async (consumer) => {
     if (!runsPods(consumer.kind) || consumerState(consumer) !== 'verified') return consumer;
     const reason = await inspectPods(context, consumer, (pods) =>
-      doubtAbout(consumer, pods, recheckRules(context, consumer)),
+      doubtAbout(consumer, pods, recheckRules(context, consumer, pods)),
     );
     if (reason === undefined) return consumer;
     // Pods that can't be listed leave the workload unverified, but nothing has gone wrong that should stop other work.
     if (reason.code === 'pods-unreadable') return withReason(consumer, 'skipped', reason);
-    return withReason(consumer, isFailure(reason) ? 'failed' : 'late', reason);
+    return withDoubt(consumer, reason);
   });
 }
 
-function doubtAbout(consumer: ConsumerProgress, pods: readonly Pod[], rules: Rules): Reason | undefined {
+function doubtAbout(
+  consumer: ConsumerProgress,
+  pods: readonly Pod[],
+  rules: RecheckRules,
+): Reason | undefined {
   const verified = verifiedPods(consumer, pods);
   const serving = countServing(pods, rules);
   // A pod that an autoscaler has added since may take its time to start, but mustn't crash.
+  const patient = { ...rules, rolloutMs: Number.POSITIVE_INFINITY };
+  const own = ownPods(pods, consumer);
   const failure =
-    findFailure(verified, rules) ?? findFailure(pods, { ...rules, rolloutMs: Number.POSITIVE_INFINITY });
-  if (failure !== undefined) return failureReason(consumer, failure, serving);
-  const problem = findPodProblem(serving === 0 ? pods : verified, rules)?.problem;
+    findFailure(verified, rules) ??
+    findFailure(own, patient) ??
+    (countServing(own, rules) > 0 ? undefined : findFailure(pods, patient));
+  if (failure !== undefined) return failureReason(consumer, pods, failure, serving);
+  const isRetried = (pod: Pod): boolean => findPodProblem([pod], rules)?.problem.excuse === 'alone';
+  const problem = findPodProblem(
+    serving === 0 ? pods : [...verified, ...own.filter(isRetried)],
+    rules,
+  )?.problem;
   if (problem !== undefined) return { code: 'pod-starting', problem, serving };
   if (serving === 0) return { code: 'no-pods' };
   return consumer.newPods && oldPodReason(podsWithOldValue(pods, consumer.newPods));
@@ -67,10 +79,24 @@ export function verifiedPods({ newPods }: ConsumerProgress, pods: readonly Pod[]
   );
 }
 
-export function recheckRules({ clock }: RecheckContext, { newPods, secrets }: ConsumerProgress): Rules {
+export function recheckRules(
+  { clock }: RecheckContext,
+  { newPods, secrets, excusedRestart: excused }: ConsumerProgress,
+  pods: readonly Pod[],
+): RecheckRules {
   const since = newPods?.recoveredAt ?? newPods?.since;
   const { peersSwitchedAt, runningAt } = newPods ?? {};
-  return { now: clock.now(), settleMs: 0, rolloutMs: unreadyMs, since, secrets, peersSwitchedAt, runningAt };
+  const rules = {
+    now: clock.now(),
+    settleMs: 0,
+    rolloutMs: unreadyMs,
+    since,
+    secrets,
+    peersSwitchedAt,
+    runningAt,
+  };
+  const withValue = pods.filter((pod) => newPods !== undefined && isNewPod(pod, newPods));
+  return { ...rules, excused, hasWorkingPod: countServing(withValue, rules) > 0 };
 }
 
 export async function inspectPods<Result>(

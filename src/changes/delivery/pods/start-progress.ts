@@ -33,7 +33,7 @@ export class StartProgress {
 
   /** Returns infinity while another workload may still switch. */
   peersSwitchedAt(): number | undefined {
-    const isWaiting = this.#peers.isPending(this.#name) && !this.#hasWaitedForPeers;
+    const isWaiting = this.#peers.isPending(this.#name, true) && !this.#hasWaitedForPeers;
     return isWaiting ? Number.POSITIVE_INFINITY : this.#peers.lastSwitch(this.#name);
   }
 

@@ -1,70 +1,119 @@
 /** Makes the workloads that share a PodDisruptionBudget restart in turn, because rollouts ignore budgets. */
 
-import { runsPods } from '../../../core/ports/workloads.ts';
 import { isFailure, isUnrelatedToValue } from '../../../core/reasons/pods.ts';
-import type { Reason } from '../../../core/reasons/reason.ts';
-import { type ConsumerProgress, formatWorkload, isUnfinished } from '../state.ts';
-import { budgetQueues, findBudgets } from './budgets.ts';
-import type { RecheckContext } from './recheck.ts';
+import { type Reason, withClause } from '../../../core/reasons/reason.ts';
+import { type ConsumerProgress, type DeliveryState, formatWorkload, isUnfinished } from '../state.ts';
+import { type BudgetContext, budgetQueues, findSharedBudgets, shareBudget } from './budgets.ts';
 
 export interface Turn {
-  /** A workload under the same budget that is still restarting, or is down for a reason that this restart can't cure. */
+  /** A workload under the same budget that has crashed, is still restarting, or is down for another reason. */
   readonly blockedBy: string | undefined;
-  /** Lets the next workload restart. `reason` is why this one's rollout has ended, if it has. */
+  /** Whether it is known to have a budget. If not, the next workload only waits for its rollout, or its first crash. */
+  readonly hasBudget: boolean;
+  /** Lets the next workload restart. `reason` is why this one's restart has ended, if it has. */
   readonly end: (reason?: Reason) => void;
 }
 
-/**
- * Returns the function that waits for a workload's turn. Only the bot's own restarts can be delayed. A workload that
- * is alone in its namespace costs no request.
- */
+export interface Turns {
+  take(consumer: ConsumerProgress): Promise<Turn>;
+  /** Whether a workload isn't restarted while another, under the same budget, crashes. */
+  readonly waitsFor: (waiting: string, crashing: string) => boolean;
+}
+
+/** Only the bot's own restarts can be delayed. */
 export async function planTurns(
-  context: RecheckContext,
+  context: BudgetContext,
   consumers: readonly ConsumerProgress[],
-): Promise<(consumer: ConsumerProgress) => Promise<Turn>> {
+): Promise<Turns> {
   const restarted = consumers.filter(
-    (each) => each.by === 'bot' && runsPods(each.kind) && (isUnfinished(each) || usesUpBudget(each.reason)),
+    (each) => each.by === 'bot' && (isUnfinished(each) || usesUpBudget(each.reason)),
   );
-  const neighbours = [...Map.groupBy(restarted, ({ namespace }) => namespace).values()]
-    .filter(({ length }) => length > 1)
-    .flat();
-  const budgets = await findBudgets(context, neighbours);
+  const budgets = await findSharedBudgets(context, restarted);
   const queuesOf = budgetQueues([...budgets.values()]);
-  const lastTurns = new Map<string, Promise<void>>();
   const usedUpBy = new Map<string, string>();
   const noteResult = (workload: string, reason: Reason | undefined): void => {
     if (usesUpBudget(reason))
       for (const budget of budgets.get(workload)?.names ?? []) usedUpBy.set(budget, workload);
   };
   // After a takeover, some rollouts have already ended.
-  for (const each of neighbours) if (!isUnfinished(each)) noteResult(formatWorkload(each), each.reason);
-  return async (consumer) => {
-    const own = budgets.get(formatWorkload(consumer));
+  for (const each of restarted) if (!isUnfinished(each)) noteResult(formatWorkload(each), each.reason);
+  const lastTurns = new Map<string, Promise<unknown>>();
+  const waiting = new Map<string, { readonly earlier: Promise<unknown>; readonly end: () => void }>();
+  const { serving = [], down = [] } = Object.groupBy(restarted.filter(isUnfinished), (each) =>
+    isDown(each) ? 'down' : 'serving',
+  );
+  for (const each of [...down, ...serving]) {
+    const own = budgets.get(formatWorkload(each));
     const queues = own === undefined ? [] : queuesOf(own);
-    // A restart is only withheld for a budget that is known to be shared.
-    const known = own?.names ?? [];
-    const earlier = queues.flatMap((queue) => lastTurns.get(queue) ?? []);
-    const turn = Promise.withResolvers<void>();
-    for (const queue of queues) lastTurns.set(queue, turn.promise);
-    await Promise.all(earlier);
-    return {
-      blockedBy: mayStillServe(consumer)
-        ? known.flatMap((budget) => usedUpBy.get(budget) ?? [])[0]
-        : undefined,
-      end(reason) {
-        noteResult(formatWorkload(consumer), reason);
-        turn.resolve();
-      },
-    };
+    const earlier = Promise.all(queues.flatMap((queue) => lastTurns.get(queue) ?? []));
+    const { promise, resolve: end } = Promise.withResolvers<void>();
+    for (const queue of queues) lastTurns.set(queue, Promise.all([earlier, promise]));
+    waiting.set(formatWorkload(each), { earlier: isDown(each) ? Promise.resolve() : earlier, end });
+  }
+  return {
+    waitsFor: (name, crashing) => waiting.has(name) && shareBudget(budgets.get(name), budgets.get(crashing)),
+    async take(consumer) {
+      const name = formatWorkload(consumer);
+      const turn = waiting.get(name);
+      await turn?.earlier;
+      waiting.delete(name);
+      // A restart is only withheld for a budget that is known to be shared.
+      const known = budgets.get(name)?.names ?? [];
+      return {
+        blockedBy: mayStillServe(consumer)
+          ? known.flatMap((budget) => usedUpBy.get(budget) ?? [])[0]
+          : undefined,
+        hasBudget: known.length > 0,
+        end(reason) {
+          noteResult(name, reason);
+          turn?.end();
+        },
+      };
+    },
   };
 }
 
+/** A pod that runs but isn't ready may be waiting for the other workloads. */
 function usesUpBudget(reason: Reason | undefined): boolean {
   if (reason?.code === 'still-rolling-out') return true;
-  return isFailure(reason) && reason.serving === 0 && isUnrelatedToValue(reason);
+  if (reason?.code === 'rollout-replaced') return reason.serving === 0;
+  if (!isFailure(reason)) return false;
+  if (isUnrelatedToValue(reason)) return reason.serving === 0;
+  return reason.code === 'pod-failing' && reason.problem.cause !== 'not-ready';
 }
 
 /** A workload that doesn't work has nothing to lose by a restart, which may be its cure. */
 function mayStillServe({ state, before }: ConsumerProgress): boolean {
   return state === 'waiting' && before?.health !== 'failing' && before?.health !== 'starting';
+}
+
+/** Without a pod that serves, or with its restart under way, a workload waits for no other. */
+function isDown(consumer: ConsumerProgress): boolean {
+  return consumer.state !== 'waiting' || (!mayStillServe(consumer) && consumer.before?.startMs === undefined);
+}
+
+/** Adds to a plan which workloads take turns, and why others under a budget can't. */
+export async function withTurnNotes(
+  context: BudgetContext,
+  consumers: readonly ConsumerProgress[],
+  {
+    locksOutOldPods,
+    databaseUsers,
+  }: { readonly locksOutOldPods: boolean | undefined } & Pick<DeliveryState, 'databaseUsers'>,
+): Promise<ConsumerProgress[]> {
+  const isLockedOut = locksOutOldPods === true || databaseUsers.length > 0;
+  const restarted = consumers.filter(({ by }) => by === 'bot' || by === 'reloader');
+  const budgets = await findSharedBudgets(context, restarted);
+  const hasServer = consumers.some(({ isServer }) => isServer);
+  return consumers.map((each) => {
+    const own = budgets.get(formatWorkload(each));
+    const members = own?.names?.length
+      ? restarted.filter((other) => shareBudget(own, budgets.get(formatWorkload(other))))
+      : [];
+    if (members.length < 2 || each.reason !== undefined) return each;
+    const isRefused = isLockedOut || (hasServer && members.some(({ isServer }) => !isServer));
+    const refused = isRefused ? 'server' : undefined;
+    const preventedBy = members.some(({ by }) => by === 'reloader') ? 'reloader' : refused;
+    return { ...each, ...withClause({ code: 'shares-budget', preventedBy }) };
+  });
 }

@@ -5,13 +5,20 @@ import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { poll } from '../../../core/async/poll.ts';
 import { ResourceName } from '../../../core/names/names.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
-import { isFailure, isInLaterPod, type PodProblem } from '../../../core/reasons/pods.ts';
+import { isFailure, isInLaterPod, type PodProblem, staysVerified } from '../../../core/reasons/pods.ts';
 import type { WatchContext } from '../../../engine/operation.ts';
 import { countServing, findExcusedRestart, findFailure } from '../../verdict/pod-health.ts';
 import { runningSinceOf, startLimitMs } from '../../verdict/pod-starts.ts';
 import { type ConsumerProgress, formatWorkload } from '../state.ts';
-import { failureReason, withReason } from './evidence.ts';
-import { inspectPods, type RecheckContext, recheckRules, verifiedPods } from './recheck.ts';
+import { failureReason, isOfOtherRollout, ownPods, wasReplaced, withDoubt } from './blame.ts';
+import { withReason } from './evidence.ts';
+import {
+  inspectPods,
+  type RecheckContext,
+  type RecheckRules,
+  recheckRules,
+  verifiedPods,
+} from './recheck.ts';
 
 type PodWatchContext = RecheckContext & Pick<WatchContext<unknown>, 'onGap'>;
 
@@ -31,8 +38,8 @@ export function isWatched({ newPods, reason }: ConsumerProgress): boolean {
 
 /**
  * Checks the pods that got the new value until a workload fails, recovers or has a container restarted, and then returns
- * the updated consumers. Returns undefined if nothing has changed after `timeoutMs`. The pods of a later rollout are
- * ignored, because another change created them.
+ * the updated consumers. Returns undefined if nothing has changed after `timeoutMs`. The pods of the bot's later restarts
+ * are ignored, because those have their own messages.
  */
 export function watchPods(
   context: PodWatchContext,
@@ -62,22 +69,41 @@ function checkWorking(
   consumer: ConsumerProgress,
   pods: readonly Pod[],
 ): ConsumerProgress {
-  const rules = recheckRules(context, consumer);
+  const rules = recheckRules(context, consumer, pods);
   const watched = verifiedPods(consumer, pods);
   const hadPods = consumer.newPods?.createdUntil !== 0;
   if (hadPods && watched.length === 0) context.onGap?.('gone');
-  const problem = findFailure(watched, rules);
-  if (problem !== undefined)
-    return withReason(consumer, 'failed', failureReason(consumer, problem, countServing(pods, rules)));
-  const later = laterPods(context, consumer, pods);
-  const laterProblem = findLaterFailure(context, consumer, later);
-  if (laterProblem !== undefined) {
-    const reason = failureReason(consumer, laterProblem, countServing(pods, rules));
-    return withReason(consumer, 'failed', { ...reason, isLaterPod: true });
+  const problem = findWatchedFailure(context, consumer, pods, rules);
+  if (problem !== undefined) {
+    const reason = failureReason(consumer, pods, problem, countServing(pods, rules));
+    const isHarmless = isInLaterPod(reason) && reason.serving > 0 && consumer.state === 'ready';
+    return withDoubt(consumer, { ...reason, ...(isHarmless && { staysVerified: true }) });
   }
-  const excusedRestart = findExcusedRestart(watched, rules);
+  return withExcusedRestart(
+    consumer,
+    findExcusedRestart([...watched, ...laterPods(context, consumer, pods)], rules),
+  );
+}
+
+function withExcusedRestart(
+  consumer: ConsumerProgress,
+  excusedRestart: PodProblem | undefined,
+): ConsumerProgress {
   const isNew = excusedRestart !== undefined && !isDeepStrictEqual(excusedRestart, consumer.excusedRestart);
   return isNew ? { ...consumer, excusedRestart } : consumer;
+}
+
+/** Looks at the pods that say most about the value first. */
+function findWatchedFailure(
+  context: RecheckContext,
+  consumer: ConsumerProgress,
+  pods: readonly Pod[],
+  rules: RecheckRules,
+): PodProblem | undefined {
+  const verified = findFailure(ownPods(verifiedPods(consumer, pods), consumer), rules);
+  if (verified !== undefined || consumer.reason?.code === 'superseded') return verified;
+  const others = wasReplaced(consumer) ? [] : podsOfOtherRollouts(consumer, pods);
+  return findLaterFailure(consumer, [...laterPods(context, consumer, pods), ...others], rules);
 }
 
 /** Selects the pods that the same rollout has created since it was verified, as after an eviction. */
@@ -93,6 +119,14 @@ function laterPods(
   return later.length > 0 && wasRestartedAfter(context, consumer, createdUntil) ? [] : later;
 }
 
+/** Selects the pods of a release or a restart that isn't the bot's. */
+function podsOfOtherRollouts(consumer: ConsumerProgress, pods: readonly Pod[]): readonly Pod[] {
+  const mark = consumer.newPods?.mark;
+  return pods.filter(
+    (pod) => isOfOtherRollout(pod, consumer) && (mark === undefined || (pod.restartMark ?? mark) === mark),
+  );
+}
+
 /** The restart of an Argo Rollout is the only one that keeps the revision. */
 function wasRestartedAfter({ workloads }: RecheckContext, consumer: ConsumerProgress, time: number): boolean {
   const { kind, namespace, secrets = [] } = consumer;
@@ -104,11 +138,10 @@ function wasRestartedAfter({ workloads }: RecheckContext, consumer: ConsumerProg
 
 /** A pod that waits for a node, a volume or an image hasn't met the value, and so doesn't change the result. */
 function findLaterFailure(
-  context: RecheckContext,
   consumer: ConsumerProgress,
   later: readonly Pod[],
+  rules: RecheckRules,
 ): PodProblem | undefined {
-  const rules = recheckRules(context, consumer);
   const limitOf = (pod: Pod): number =>
     Math.max(laterStartMs, startLimitMs(pod, consumer.before?.startMs ?? 0));
   return later
@@ -116,18 +149,22 @@ function findLaterFailure(
     .find((problem) => problem !== undefined && problem.excuse !== 'no-pod');
 }
 
-/** A recovered workload isn't verified, because the operation skipped the steps that follow a restart. */
+/**
+ * A recovered workload isn't verified, because the operation skipped the steps that follow a restart, or has retracted
+ * its record. Neither happens for a later pod that fails while the app serves.
+ */
 function checkFailing(
   context: PodWatchContext,
   consumer: ConsumerProgress,
   pods: readonly Pod[],
 ): ConsumerProgress {
+  const rules = recheckRules(context, consumer, pods);
+  const wasHarmless = staysVerified(consumer.reason);
   // The failure of a verified pod is stronger evidence, which may justify a rollback.
-  if (
-    isInLaterPod(consumer.reason) &&
-    findFailure(verifiedPods(consumer, pods), recheckRules(context, consumer))
-  )
-    return checkWorking(context, consumer, pods);
+  const isWorse =
+    (isInLaterPod(consumer.reason) && findFailure(ownPods(verifiedPods(consumer, pods), consumer), rules)) ||
+    (wasHarmless && countServing(pods, rules) === 0);
+  if (isWorse) return checkWorking(context, consumer, pods);
   const now = context.clock.now();
   const current = pods.filter(({ phase }) => phase !== 'evicted');
   const settled = [...verifiedPods(consumer, current), ...laterPods(context, consumer, current)].filter(
@@ -136,5 +173,7 @@ function checkFailing(
   const serving = countServing(settled, { now, settleMs: recoveryMs });
   if (serving === 0 || serving < current.length) return consumer;
   const newPods = consumer.newPods && { ...consumer.newPods, recoveredAt: now };
-  return withReason({ ...consumer, newPods }, 'late', { code: 'recovered' });
+  return wasHarmless
+    ? withReason({ ...consumer, newPods }, 'ready', { code: 'rolled-out', replicas: serving })
+    : withReason({ ...consumer, newPods }, 'late', { code: 'recovered' });
 }

@@ -78,7 +78,6 @@ export async function restartConsumers(
   const passGate = sharingPermits(context);
   await passGate();
   const limit = pLimit(maxConcurrentRestarts);
-  const peers = new Peers();
   const cancellation = new WaitCancellation(context, waitSubject);
   const { state } = context;
   const consumers = state.consumers.map((consumer) =>
@@ -90,10 +89,11 @@ export async function restartConsumers(
   );
   const servers = new ServerRestarts(consumers);
   // Pods that a server already refuses serve nobody, so waiting would only prolong the outage.
-  const takeTurn = await planTurns(
+  const turns = await planTurns(
     context,
     areOldPodsLockedOut(state) ? [] : consumers.filter((each) => !servers.mustWait(each)),
   );
+  const peers = new Peers(turns.waitsFor);
   for (const each of consumers) {
     // After a takeover, it isn't known when a finished workload switched.
     if (each.state === 'ready') peers.report(formatWorkload(each), { phase: 'switched', at: since });
@@ -116,16 +116,20 @@ export async function restartConsumers(
         if (outcome === 'interrupted' || !isUnfinished(next)) return show(next);
         peers.report(name, { phase: 'starting' });
       }
-      const turn = await takeTurn(consumer);
+      const turn = await turns.take(consumer);
       try {
         const verify = await limit(() => {
           show({ ...consumer, state: 'working' });
           return restartOrWatch({ context, passGate, since, show, peers, cancellation, turn }, consumer);
-        }).finally(turn.end);
+        });
+        // A pod without a probe is ready before it crashes, so under a budget the turn includes the settle time.
+        if (!turn.hasBudget) turn.end();
         const result = await verify();
+        turn.end(result.reason);
         if (result.state !== 'ready') peers.report(name, undefined);
         show(result);
       } catch (error) {
+        turn.end();
         peers.report(name, undefined);
         servers.interrupt(consumer);
         if (isKnownError(error, 'frozen', 'data-lost', 'not-rotatable')) show(consumer);
@@ -245,7 +249,10 @@ async function rollOut(
     consumer,
     ticket,
     newPods,
-    show: (reason) => show(withReason(working, 'working', reason)),
+    show(reason, { revisions }) {
+      const known: ConsumerProgress = { ...working, state: 'working', newPods: { ...newPods, revisions } };
+      show(reason === undefined ? known : withReason(known, 'working', reason));
+    },
     peers,
     cancellation,
     // The members of a cluster may only become ready once the others have the value too.
@@ -259,8 +266,7 @@ async function rollOut(
   });
   const rollout = follower.untilRolledOut(call);
   // A workload that waits for another mustn't keep that one in the queue.
-  const ended = await Promise.race([rollout, follower.needsPeers]);
-  if (ended?.state === 'failed' || ended?.state === 'late') turn.end(ended.reason);
+  await Promise.race([rollout, follower.needsPeers]);
   return async () => {
     const rolledOut = await rollout;
     return withResult(working, 'replicas' in rolledOut ? await follower.untilVerified(rolledOut) : rolledOut);
@@ -270,11 +276,12 @@ async function rollOut(
 function newPodsOf({ by, before, newPods }: ConsumerProgress, restart: NewPods, syncMs: number): NewPods {
   // A node's clock may be ahead of the bot's, but a container that ran before the change never counts as new.
   const since = newPods?.since ?? Math.max(restart.since, before?.lastStartAt ?? 0);
-  if (by === 'bot') return { ...restart, since };
+  const known = { since, ...(newPods?.revisions && { revisions: newPods.revisions }) };
+  if (by === 'bot') return { ...restart, ...known };
   // Without a baseline, all that is known is that Reloader acted at some time during the sync.
   return before === undefined
-    ? { since, createdFrom: since - syncMs }
-    : { since, oldRevisions: before.revisions };
+    ? { ...known, createdFrom: since - syncMs }
+    : { ...known, oldRevisions: before.revisions };
 }
 
 function withResult(consumer: ConsumerProgress, result: PodResult): ConsumerProgress {

@@ -1,8 +1,8 @@
 /** The operation that finishes delivering the current values in Vault. */
 
-import { fallBackTo } from '../../../core/async/interruption.ts';
+import { fallBackTo, isRecoverable } from '../../../core/async/interruption.ts';
 import { waitUntil } from '../../../core/async/poll.ts';
-import { formatObjectName, type KeyName } from '../../../core/names/names.ts';
+import { formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
 import type { MetadataChange } from '../../../core/ports/vault.ts';
 import { isFailure } from '../../../core/reasons/pods.ts';
 import type { ResultEntry, ResultFacts } from '../../../core/result/schema.ts';
@@ -137,9 +137,22 @@ async function checkKeptWorkloads(context: StepContext<SyncState>): Promise<void
     await context.save({ kept: checked });
 }
 
+/** The journal only has the paths whose version wasn't verified. The secret may have been deleted since. */
+function findPathsOf(context: StepContext<SyncState>, target: string): readonly VaultPath[] {
+  try {
+    return inspectionContextOf(context, context.state).secrets.find(target, 'sync').paths;
+  } catch (error) {
+    if (!isRecoverable(error, context.call)) throw error;
+    return [];
+  }
+}
+
 /** A sync's result names no version, so it doesn't depend on Vault's answer. */
 async function isSuperseded(context: StepContext<SyncState>): Promise<boolean> {
-  for (const each of context.state.versions) await checkNewest(context, each, false);
+  const { versions, target } = context.state;
+  const paths = findPathsOf(context, target);
+  for (const path of new Set([...versions.map((each) => each.path), ...paths]))
+    await checkNewest(context, versions.find((each) => each.path === path) ?? { path }, false);
   return !isVerifiedEverywhere(context.state);
 }
 

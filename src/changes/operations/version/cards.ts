@@ -105,9 +105,14 @@ function noWayBackLines({ destroysPrevious, dropsWorking, write }: VersionState)
     : [];
 }
 
+/** Undefined if `undo` can choose the version itself, which needs the record of this write. */
+export function versionToUndoTo({ recorded, hasNoDefaultUndo, before }: VersionState): number | undefined {
+  return recorded === true && !hasNoDefaultUndo ? undefined : before;
+}
+
 function rollBackActions(state: VersionState): readonly Action[] {
   return state.before > 0 && state.restores === undefined && !state.destroysPrevious
-    ? [rollBackAction(state, 'Undo', state.hasNoDefaultUndo ? state.before : undefined)]
+    ? [rollBackAction(state, 'Undo', versionToUndoTo(state))]
     : [];
 }
 

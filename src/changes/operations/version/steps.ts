@@ -10,7 +10,7 @@ import { afterDelivery } from '../../delivery/after-delivery.ts';
 import { deliveryInventory, isVerifiedEverywhere } from '../../delivery/inventory.ts';
 import { restartClusters, syncFirstCluster } from '../../delivery/pipeline.ts';
 import { waitForPlannedClusters } from '../../delivery/plan/loading-clusters.ts';
-import { type DeliveryState, isBroken, isFailingConsumer } from '../../delivery/state.ts';
+import { type DeliveryState, isBroken } from '../../delivery/state.ts';
 import { prepareDelivery } from '../../delivery/steps/prepare.ts';
 import { restartConsumers } from '../../delivery/steps/restart.ts';
 import { finishLeaks } from '../../leaks/finish.ts';
@@ -25,6 +25,7 @@ import { noteNewerVersion } from '../../write/newer-version.ts';
 import { recordUnread, recordVerified, recordVersion } from '../../write/record.ts';
 import { recordStaleRead, retractVerifiedVersion } from '../../write/record-version.ts';
 import type { VersionState } from '../../write/state.ts';
+import { watchVersion } from '../../write/watch-version.ts';
 import { writeValues } from '../../write/write-step.ts';
 
 /**
@@ -135,15 +136,9 @@ const watch = {
     context: WatchContext<VersionState>,
     timeoutMs: number,
   ): Promise<Partial<DeliveryState> | undefined> {
-    const change = await afterDelivery.watch.findChange(context, timeoutMs);
-    const { path, write } = context.state;
-    if (change?.consumers?.some(isFailingConsumer))
-      await retractVerifiedVersion(
-        context,
-        { path, version: write.version },
-        { consumers: change.consumers },
-      );
-    return change;
+    const { path, write, consumers: watched } = context.state;
+    const consumers = await watchVersion(context, { path, version: write.version }, watched, timeoutMs);
+    return consumers && { consumers };
   },
 };
 

@@ -7,7 +7,7 @@ import { describeRefusedLogins } from '../../../changes/delivery/logins/cards.ts
 import { batchChoicesOf } from '../../../changes/delivery/plan/choices.ts';
 import { credentialWarnings, severalCredentialsWarnings } from '../../../changes/issuers/cards.ts';
 import { openCredentials } from '../../../changes/issuers/state.ts';
-import { rollBackAction } from '../../../changes/operations/version/cards.ts';
+import { rollBackAction, versionToUndoTo } from '../../../changes/operations/version/cards.ts';
 import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
 import { cardStateOf, verdictOf } from '../../../changes/verdict/verdict.ts';
 import { type BotCommand, botCommand, type SuggestedArguments } from '../../../core/cards/bot-command.ts';
@@ -45,9 +45,10 @@ import {
   itemsWorthUndoing,
   problemItems,
   refusedLoginsOfBatch,
+  stoppedRotations,
   visibleBatch,
 } from './progress.ts';
-import { runningRotations } from './running.ts';
+import { kvStateOf, runningRotations } from './running.ts';
 import {
   type BatchPlan,
   type BatchState,
@@ -465,7 +466,11 @@ function undoActions(state: BatchState): readonly Action[] {
   const items = itemsWorthUndoing(state).flatMap((item) =>
     isRoleItem(item) || (item.version ?? 0) < 2 ? [] : item,
   );
-  return items.slice(0, maxUndoActions).map((item) => rollBackAction(item, `Undo ${item.target}`));
+  const written = stoppedRotations(state).flatMap((each) => kvStateOf(each) ?? []);
+  return items.slice(0, maxUndoActions).map((item) => {
+    const own = written.find(({ path, target }) => path === item.path && target === item.target);
+    return rollBackAction(item, `Undo ${item.target}`, own && versionToUndoTo(own));
+  });
 }
 
 /** Nobody typed the names of a scheduled batch. Those with a problem are listed with their reason instead. */

@@ -2,7 +2,7 @@
 
 import { isUndoFutile } from '../../../changes/delivery/blame.ts';
 import { whenToSync } from '../../../changes/delivery/cards/advice.ts';
-import { describeFailing } from '../../../changes/delivery/cards/failures.ts';
+import { describeFailing, describeReplaced } from '../../../changes/delivery/cards/failures.ts';
 import { describeLockOut } from '../../../changes/delivery/cards/lock-out.ts';
 import { fixAtServer } from '../../../changes/delivery/cards/login-advice.ts';
 import { type DeliveryProblem, findProblem } from '../../../changes/delivery/cards/problems.ts';
@@ -162,7 +162,8 @@ function itemThatFailedLater(
   { isLeak }: BatchState,
   isInTitle: boolean,
 ): ItemRotation {
-  const problem = describeFailing(consumers, isRoleItem(item) ? 'password' : 'value');
+  const value = isRoleItem(item) ? 'password' : 'value';
+  const problem = describeFailing(consumers, value) ?? describeReplaced(consumers, value);
   const recovered = consumers.filter(hasRecovered).map(formatWorkload);
   const sync = commandExample('secret sync', { target: item.target });
   const otherwise =

@@ -54,8 +54,9 @@ export const batchWatch: OperationWatch<BatchState> = {
       ...withRunning(rotations, stopped),
       watched: context.state.watched?.map((each, position) => {
         const consumers = changes.get(position) ?? each.consumers;
-        // A failure stops the batch, even if the app recovers.
-        return { ...each, consumers, ...(consumers.some(isFailingConsumer) && { hasFailed: true }) };
+        // A failure stops the batch, even if the app recovers but is left unverified.
+        const hasFailed = consumers.some(({ state }) => state === 'failed' || state === 'late');
+        return { ...each, consumers, hasFailed: hasFailed || undefined };
       }),
     };
   },

@@ -34,6 +34,15 @@ describe('secret sync', () => {
     expect(harness.cluster.restarted).toHaveLength(1);
   });
 
+  test('isn’t green if someone writes a newer version while it restarts a verified one', async () => {
+    const harness = openHarness();
+    await harness.ask('secret rotate media/jellyfin');
+    harness.cluster.onRollOut = () => harness.vault.overwrite('media/jellyfin', { 'api-key': 'newer' });
+    const card = await harness.ask('secret sync media/jellyfin --restart');
+    expect(card.state).toBe('warning');
+    expect(shownText(card)).toContain('is no longer the newest, because someone else has written');
+  });
+
   test('doesn’t restart workloads that the rotation already restarted', async () => {
     const harness = openHarness();
     const refused = { state: 'failed', reason: { code: 'sync-failed', cause: 'permission-denied' } } as const;

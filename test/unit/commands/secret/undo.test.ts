@@ -236,3 +236,14 @@ describe('secret undo with the worker', () => {
     expect([worker.jobs.size, newestValue(harness, path)]).toEqual([0, canary]);
   });
 });
+
+test('the undo that a result suggests names its version if the write wasn’t recorded', async () => {
+  const harness = openHarness();
+  harness.vault.fails.set('annotate', fault('vault-denied'));
+  harness.cluster.syncs.set('media/jellyfin', {
+    state: 'failed',
+    reason: { code: 'sync-failed', cause: 'template-failed' },
+  });
+  const { actions } = await harness.ask('secret rotate media/jellyfin');
+  expect(actions.find(({ label }) => label === 'Undo').command.args.version).toBe(7);
+});

@@ -1,9 +1,12 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { isUndoFutile } from '../../../../../src/changes/delivery/blame.ts';
 import { PodFollower } from '../../../../../src/changes/delivery/pods/follow.ts';
 import { Peers } from '../../../../../src/changes/delivery/pods/peers.ts';
 import { recheckPods } from '../../../../../src/changes/delivery/pods/recheck.ts';
 import { watchPods } from '../../../../../src/changes/delivery/pods/watch.ts';
+import { watchVersion } from '../../../../../src/changes/write/watch-version.ts';
 import type { Container, Pod } from '../../../../../src/core/ports/pods.ts';
+import { describeReason } from '../../../../../src/core/reasons/reason.ts';
 import { findObstacleInPods } from '../../../../../src/workflows/rollback/conditions.ts';
 import { container, pod } from '../../../../support/pods.ts';
 
@@ -37,7 +40,7 @@ function follow(context: ReturnType<typeof contextWith>, shown: unknown[] = [], 
     peers: new Peers(),
     cancellation: { isRequested: async () => false },
     warn: async () => {},
-    show: ({ code }) => shown.push(code),
+    show: (reason) => reason && shown.push(reason.code),
     ...more,
   });
 }
@@ -48,6 +51,10 @@ const crashed = {
 };
 
 const crashing = (more: Partial<Pod> = {}) => pod({ containers: [container(crashed)], ...more });
+
+/** It has crashed twice. */
+const inCrashLoop = (more: Partial<Pod> = {}) =>
+  pod({ containers: [container({ ...crashed, restartCount: 1 })], ...more });
 
 describe('a rollout that runs out of time', () => {
   test.each([
@@ -187,6 +194,14 @@ describe('a crash beside another workload that uses the value', () => {
     ]);
   });
 
+  test('doesn’t wait for a workload whose turn is behind another crash', () => {
+    const peers = new Peers((waiting, crashing) => [waiting, crashing].join() === 'd,c');
+    peers.report('d', { phase: 'starting' });
+    expect(peers.isPending('a', true)).toBe(true);
+    peers.report('c', { phase: 'crashed', at: 5 });
+    expect(peers.isPending('a', true)).toBe(false);
+  });
+
   test('waits for a third workload that hasn’t been tried since the last switch', () => {
     const peers = new Peers();
     peers.report('database', { phase: 'switched', at: 10 });
@@ -243,6 +258,85 @@ describe('during the settle time', () => {
   });
 });
 
+describe('a release that crashes', () => {
+  const before = { revisions: ['old'], health: 'healthy' };
+  const own = { revision: 'own', restartMark: 'op' };
+  const release = inCrashLoop({
+    name: 'release',
+    revision: 'next',
+    restartMark: 'op',
+    createdAt: 2 * second,
+  });
+  const reloaded = { by: 'reloader', secrets: ['app', 'database'] };
+
+  test.each([
+    ['doesn’t keep a pod of the restart from being verified', {}, [pod(own), release], 'rolled-out'],
+    ['has taken over if none is left', {}, [release], 'rollout-replaced'],
+    ['doesn’t hide the crash of one', {}, [inCrashLoop(own), release], 'pod-failing'],
+    ['can’t be told from Reloader’s restart for a second Secret', reloaded, [release], 'pod-failing'],
+    ['can be told from that later on', reloaded, [{ ...release, createdAt: 9 * second }], 'rollout-replaced'],
+  ])('%s', async (_what, more, pods, code) => {
+    const context = contextWith((at) => (at < 5 ? [pod(own)] : pods));
+    const consumer = { ...workload, before, ...more };
+    expect(await follow(context, [], { consumer }).untilVerified({ replicas: 1 })).toMatchObject({
+      reason: { code },
+    });
+  });
+
+  test('ends the wait for an unfinished rollout, without blame', async () => {
+    const context = contextWith((at) => (at < 1 ? [pod({ ...own, isReady: false })] : [release]));
+    const result = await follow(context, [], { consumer: { ...workload, before } }).untilRolledOut(
+      context.call,
+    );
+    expect(result).toMatchObject({ state: 'late', reason: { code: 'rollout-replaced', wasVerified: false } });
+    expect(context.clock.now()).toBe(second);
+  });
+});
+
+test.each([
+  ['a later restart in the same second counts', { restartMark: 'other', revision: 'next' }, 'rolled-out'],
+  ['the earlier template doesn’t', { restartMark: 'other', revision: 'old' }, 'restart-reverted'],
+  ['a release without a restart doesn’t', { revision: 'next' }, 'restart-reverted'],
+  [
+    'an earlier restart doesn’t',
+    { restartMark: 'other', revision: 'next', createdAt: -second },
+    'restart-reverted',
+  ],
+])('without a pod of the restart itself, %s', async (_what, more, code) => {
+  const restart = {
+    consumer: { ...workload, before: { revisions: ['old'] } },
+    newPods: { since: 500, mark: 'op' },
+  };
+  const follower = follow(
+    contextWith(() => [pod(more)]),
+    [],
+    restart,
+  );
+  expect(await follower.untilVerified({ replicas: 1 })).toMatchObject({ reason: { code } });
+});
+
+test('a pod that is added during the settle time may exit once', async () => {
+  const restarted = container({ ...crashed, runningSince: 2 * second, restartCount: 1 });
+  const added = (at: number) =>
+    at < 2 ? crashing({ name: 'added' }) : pod({ name: 'added', containers: [restarted] });
+  const result = await follow(contextWith((at) => [pod(), added(at)])).untilVerified({ replicas: 2 });
+  expect(result).toMatchObject({ state: 'ready', excusedRestart: { excuse: 'alone' } });
+});
+
+test('a key that the Secret lacks is named, and isn’t held against the value', async () => {
+  const lacks = { secret: 'app', key: 'NEW_TOKEN' };
+  const stuck = container({
+    runningSince: undefined,
+    startError: 'config-error',
+    startErrorSecrets: ['app'],
+    lacks,
+  });
+  const context = contextWith(() => [pod({ isReady: false, containers: [stuck] })]);
+  const result = await follow(context).untilRolledOut(context.call);
+  expect(describeReason(result.reason)).toContain('Secret app lacks NEW_TOKEN');
+  expect(isUndoFutile({ consumers: [result] })).toBe(true);
+});
+
 describe('a verified workload', () => {
   const verified = {
     ...workload,
@@ -256,7 +350,8 @@ describe('a verified workload', () => {
   test.each([
     ['whose pod works', [pod()], 'ready'],
     ['with a later pod that is slow to start', [pod(), pod({ createdAt: second, ...longUnready })], 'ready'],
-    ['with a later pod that crashes', [pod(), crashing({ createdAt: second })], 'failed'],
+    ['with a later pod that has crashed once', [pod(), crashing({ createdAt: second })], 'late'],
+    ['with a later pod that keeps crashing', [pod(), inCrashLoop({ createdAt: second })], 'failed'],
     ['whose pod is no longer ready', [pod(longUnready)], 'failed'],
     ['whose pods are all terminating', [pod({ phase: 'terminating' })], 'late'],
     ['with an old pod', [pod(), pod({ createdAt: -second })], 'late'],
@@ -279,7 +374,7 @@ describe('a verified workload', () => {
 
   describe('with a later pod', () => {
     const watched = { ...verified, secrets: ['app'], newPods: { ...verified.newPods, revisions: ['a'] } };
-    const later = { createdAt: second, revision: 'a' };
+    const later = { name: 'later', createdAt: second, revision: 'a' };
     const unreadyFor = (seconds: number) => ({ ...later, isReady: false, readinessSince: -seconds * second });
     const watch = async (consumer: object, pods: readonly Pod[], timeoutMs = 0) =>
       (
@@ -295,7 +390,6 @@ describe('a verified workload', () => {
       ['fails if it never becomes ready', pod(unreadyFor(300)), 'failed'],
       ['waits for a slow start', pod(unreadyFor(290)), undefined],
       ['ignores one without a node', pod({ ...unreadyFor(400), phase: 'unschedulable' }), undefined],
-      ['ignores another rollout', crashing({ ...later, revision: 'b' }), undefined],
     ])('%s', async (_what, replacement, state) => {
       expect((await watch(watched, [replacement]))?.state).toBe(state);
     });
@@ -305,8 +399,85 @@ describe('a verified workload', () => {
       expect((await watch(failed, [pod(later)], 60 * second))?.reason).toEqual({ code: 'recovered' });
     });
 
+    test('that exits once while another serves stays verified', async () => {
+      expect(await watch(watched, [pod(), crashing({ ...later, isReady: false })])).toBeUndefined();
+    });
+
+    test('that was excused stays so after the others have gone', async () => {
+      const restarted = pod({ containers: [container({ ...crashed, runningSince: 0, restartCount: 1 })] });
+      const excused = await watch(watched, [restarted, pod(later)]);
+      expect(excused).toMatchObject({ state: 'ready', excusedRestart: { excuse: 'alone' } });
+      expect(await watch(excused, [restarted])).toBeUndefined();
+    });
+
+    test('that fails before the result isn’t verified by its recovery', async () => {
+      const [failed] = await recheckPods(
+        contextWith(() => [pod(), inCrashLoop(later)]),
+        [watched],
+      );
+      expect(await watch(failed, [pod(), pod(later)], 60 * second)).toMatchObject({ state: 'late' });
+    });
+
+    test('of a newer version still reports its verified pods', async () => {
+      const superseded = { ...watched, reason: { code: 'superseded', newest: 3 } };
+      expect(await watch(superseded, [crashing(later)])).toBeUndefined();
+      expect(await watch(superseded, [crashing()])).toMatchObject({ state: 'failed' });
+    });
+
+    test('is verified again if that pod recovers while another serves, but not after an outage', async () => {
+      const failed = await watch(watched, [pod(), inCrashLoop(later)]);
+      expect(await watch(failed, [pod(), pod(later)], 60 * second)).toMatchObject({ state: 'ready' });
+      const down = await watch(failed, [inCrashLoop(later)]);
+      expect(await watch(down, [pod(later)], 60 * second)).toMatchObject({ state: 'late' });
+    });
+
+    describe('of another rollout, which crashes,', () => {
+      const marked = { ...watched, newPods: { ...watched.newPods, mark: 'op' } };
+      const other = crashing({ ...later, revision: 'b', restartMark: 'op' });
+
+      test('is out of date, once, and doesn’t blame the value', async () => {
+        const replaced = await watch(marked, [other]);
+        expect(replaced).toMatchObject({
+          state: 'late',
+          reason: { code: 'rollout-replaced', wasVerified: true },
+        });
+        expect(isUndoFutile({ consumers: [replaced] })).toBe(true);
+        expect(await watch(replaced, [other])).toBeUndefined();
+      });
+
+      test('is out of date although its own pod serves', async () => {
+        const pods = [pod({ revision: 'a' }), inCrashLoop({ ...later, revision: 'b' })];
+        expect(await watch(marked, pods)).toMatchObject({ reason: { code: 'rollout-replaced', serving: 1 } });
+      });
+
+      test('says nothing if that rollout is a later change of the bot', async () => {
+        expect(await watch(marked, [{ ...other, restartMark: 'next' }])).toBeUndefined();
+      });
+
+      test('isn’t blamed before a deletion either', async () => {
+        const [checked] = await recheckPods(
+          contextWith(() => [other]),
+          [marked],
+        );
+        expect(checked).toMatchObject({ state: 'late', reason: { code: 'rollout-replaced' } });
+      });
+    });
+
+    test.each([
+      [2, [crashing(later)], 'pod-failing', 1],
+      [2, [pod(), inCrashLoop(later)], 'pod-failing', 0],
+      [3, [crashing(later)], 'superseded', 0],
+      [3, [crashing()], 'pod-failing', 1],
+    ])('speaks of version 2 while Vault has %i (%#)', async (currentVersion, pods, code, retractions) => {
+      const vault = { metadata: async () => ({ currentVersion }), annotate: vi.fn() };
+      const context = { ...contextWith(() => pods), vault };
+      const consumers = await watchVersion(context, { path: 'media/web', version: 2 }, [watched], 0);
+      expect(consumers).toMatchObject([{ reason: { code } }]);
+      expect(vault.annotate).toHaveBeenCalledTimes(retractions);
+    });
+
     test('only justifies a rollback once a verified pod fails too', async () => {
-      const failed = await watch({ ...watched, before: { health: 'healthy' } }, [pod(), crashing(later)]);
+      const failed = await watch({ ...watched, before: { health: 'healthy' } }, [pod(), inCrashLoop(later)]);
       expect(findObstacleInPods([failed])).toBe('later-pod');
       expect(findObstacleInPods([await watch(failed, [crashing(), crashing(later)])])).toBeUndefined();
     });

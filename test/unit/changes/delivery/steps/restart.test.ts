@@ -2,6 +2,8 @@ import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { timedOutRollout } from '../../../../../src/adapters/workloads/rollout-outcome.ts';
 import { readWorkload } from '../../../../../src/adapters/workloads/workload.ts';
+import { whenToSync } from '../../../../../src/changes/delivery/cards/advice.ts';
+import { withTurnNotes } from '../../../../../src/changes/delivery/pods/turns.ts';
 import { restartConsumers } from '../../../../../src/changes/delivery/steps/restart.ts';
 import { ChatelaineError } from '../../../../../src/core/errors.ts';
 import { workload } from '../../../../support/fake-cluster.ts';
@@ -77,6 +79,9 @@ const unready = pod({ isReady: false, restartMark: 'op' });
 const oldPod = pod({ name: 'old', createdAt: -1_000 });
 const withContainer = (more: object) => ({ ...unready, containers: [container(more)] });
 const noImage = withContainer({ runningSince: undefined, startError: 'image-pull' });
+const lastExit = { exitCode: 1, isOutOfMemory: false, startedAt: 0, finishedAt: 0 };
+const crashed = withContainer({ runningSince: undefined, lastExit });
+const ready = { state: 'ready', replicas: 1 };
 
 test.each([
   ['once the first has stalled, because it may need the second', {}, 30],
@@ -86,7 +91,15 @@ test.each([
   ['at once if the old pods are locked out', { locksOutOldPods: true }, 0],
   ['if the first lacks its image, but serves', { pods: [noImage, oldPod] }, 15],
   ['if the first is down, but the budget is only suspected', { pods: [noImage], isUnknown: true }, 15],
-  ['if the first is down, and it was failing too', { pods: [noImage], before: { health: 'failing' } }, 15],
+  ['at once if both were down before', { pods: [noImage], before: { health: 'failing' } }, 0],
+  ['in turn if both were failing, but served', { before: { health: 'failing', startMs: 0 } }, 30],
+  ['after a crash, if the budget is only suspected', { pods: [crashed], isUnknown: true }, 0],
+  ['once the first has settled', { pods: [pod({ restartMark: 'op' })], outcome: ready }, 30],
+  [
+    'once the other is back, if that was down',
+    { pods: [pod({ restartMark: 'op' })], outcome: ready, down: 'b' },
+    30,
+  ],
 ])('the second workload under a budget restarts %s', async (_when, more, seconds) => {
   const { restartedAt } = await restartUnderBudget(more);
   expect(Math.abs(restartedAt[1] / 1_000 - seconds)).toBeLessThan(5);
@@ -99,12 +112,55 @@ test('no other workload under a budget restarts while the first is down without 
   expect(results).toMatchObject([{ state: 'failed' }, { state: 'skipped', why }, { state: 'skipped', why }]);
 });
 
+test.each([
+  ['as it starts', { pods: [crashed] }],
+  ['although its old pod serves', { pods: [crashed, oldPod] }],
+  ['after its rollout', { pods: [crashed], outcome: ready }],
+])('no other workload under a budget restarts once the first has crashed %s', async (_when, more) => {
+  const { restartedAt, results, now } = await restartUnderBudget(more);
+  expect(restartedAt).toHaveLength(1);
+  expect(results).toMatchObject([{ state: 'failed' }, { state: 'skipped' }]);
+  // The undo needs a crash without an excuse, and mustn't wait.
+  expect([results[0].reason.problem.excuse, now < 5_000]).toEqual([undefined, true]);
+  expect(whenToSync({ readers: [], databaseUsers: [], consumers: results }, false)).toContain('To go on');
+});
+
+test.each([
+  [['bot', 'bot'], false, 'takes turns'],
+  [['bot', 'reloader'], false, 'because Reloader'],
+  [['bot', 'bot'], true, 'because the server'],
+  [['bot', 'nobody'], false, undefined],
+])('the plan for %j under a budget, locked out: %s, says “%s”', async (restarters, isLockedOut, words) => {
+  const consumers = restarters.map((by, at) => ({
+    kind: 'StatefulSet',
+    namespace: 'media',
+    name: `dns-${at}`,
+    by,
+  }));
+  const context = {
+    call: { signal: new AbortController().signal },
+    workloads: { budgetsOf: async () => ['dns'] },
+  };
+  const [{ why }] = await withTurnNotes(context, consumers, {
+    locksOutOldPods: isLockedOut,
+    databaseUsers: [],
+  });
+  expect(why).toEqual(words && expect.stringContaining(words));
+});
+
 test('no other workload under a budget restarts while the first is still rolling out', async () => {
   const late = { state: 'late', ready: 1, wanted: 3, progress: { code: 'change-not-observed' } };
   const pods = [pod({ restartMark: 'op' }), oldPod];
   const { restartedAt, results } = await restartUnderBudget({ pods, outcome: late });
   expect(restartedAt).toHaveLength(1);
   expect(results).toMatchObject([{ reason: { code: 'still-rolling-out' } }, { state: 'skipped' }]);
+});
+
+test('a bot pod that takes over knows which revision the restart made', async () => {
+  const { updates } = await restartUnderBudget({ pods: [{ ...unready, revision: 'own' }] }, ['a']);
+  const first = updates.findLast(({ state }) => state === 'working');
+  const { results } = await restartUnderBudget({ first, pods: [{ ...crashed, revision: 'release' }] }, ['a']);
+  expect(results).toMatchObject([{ reason: { code: 'rollout-replaced' } }]);
 });
 
 test('a bot pod that takes over knows that the first workload under a budget is down', async () => {
@@ -114,11 +170,12 @@ test('a bot pod that takes over knows that the first workload under a budget is 
 });
 
 async function restartUnderBudget(
-  { pods = [unready], before = { startMs: 0 }, isUnknown = false, first, outcome, ...more },
+  { pods = [unready], before = { startMs: 0 }, isUnknown = false, first, down, outcome, ...more },
   names = ['a', 'b'],
 ) {
   let now = 0;
   let results: unknown;
+  const updates: object[] = [];
   const restartedAt: number[] = [];
   const both = Promise.withResolvers<object>();
   const call = { signal: new AbortController().signal };
@@ -135,7 +192,11 @@ async function restartUnderBudget(
     uses: ['env'],
     readers: [],
   };
-  const consumers = names.map((name) => ({ ...planned, name, before }));
+  const consumers = names.map((name) => ({
+    ...planned,
+    name,
+    before: { revisions: [], ...(down === name ? { health: 'failing' } : before) },
+  }));
   if (first) consumers[0] = first;
   await restartConsumers({
     actor: admin,
@@ -148,6 +209,7 @@ async function restartUnderBudget(
     passGate: async () => ({}),
     update(change) {
       results = change.consumers;
+      updates.push(change.consumers[0]);
     },
     async reply() {},
     workloads: {
@@ -160,5 +222,5 @@ async function restartUnderBudget(
       pods: async () => pods,
     },
   });
-  return { restartedAt, results };
+  return { restartedAt, results, updates, now };
 }

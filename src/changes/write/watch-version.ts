@@ -1,0 +1,42 @@
+/** Watches the pods of a version, and keeps its record in Vault in line with them. */
+
+import { fallBackTo } from '../../core/async/interruption.ts';
+import type { VaultPath } from '../../core/names/names.ts';
+import { isInLaterPod } from '../../core/reasons/pods.ts';
+import { wasReplaced } from '../delivery/pods/blame.ts';
+import { withReason } from '../delivery/pods/evidence.ts';
+import { watchPods } from '../delivery/pods/watch.ts';
+import { type ConsumerProgress, isFailingConsumer } from '../delivery/state.ts';
+import { retractVerifiedVersion } from './record-version.ts';
+
+type Context = Parameters<typeof watchPods>[0] & Parameters<typeof retractVerifiedVersion>[0];
+
+const timeoutMs = 5_000;
+
+/** Like `watchPods`. A pod that was created after the check may have a newer version, and then doesn't speak for this one. */
+export async function watchVersion(
+  context: Context,
+  { path, version }: { readonly path: VaultPath; readonly version?: number | undefined },
+  watched: readonly ConsumerProgress[],
+  waitMs: number,
+): Promise<ConsumerProgress[] | undefined> {
+  const changed = await watchPods(context, watched, waitMs);
+  if (changed === undefined || version === undefined) return changed;
+  const isUnclear = changed.map(
+    (each, index) =>
+      (isInLaterPod(each.reason) || wasReplaced(each)) &&
+      !['failed', 'late'].includes(watched[index]?.state ?? ''),
+  );
+  const metadata = isUnclear.includes(true)
+    ? await context.vault.metadata(path, context.within(timeoutMs)).catch(fallBackTo(undefined, context.call))
+    : undefined;
+  const newest = metadata?.currentVersion ?? version;
+  const consumers = watched.map((each, index) =>
+    isUnclear[index] && newest > version
+      ? withReason(each, each.state, { code: 'superseded', newest })
+      : (changed[index] ?? each),
+  );
+  if (consumers.some(isFailingConsumer))
+    await retractVerifiedVersion(context, { path, version }, { consumers });
+  return consumers;
+}

@@ -4,8 +4,9 @@ import { describe, expect, test, vi } from 'vitest';
 import { restoreCommand, writeCommand } from '../../../../src/changes/entry/command.ts';
 import { recordSwitch } from '../../../../src/changes/write/record-user-pair.ts';
 import { systemClock } from '../../../../src/core/clock.ts';
-import { permitted } from '../../../../src/core/permit.ts';
-import { noEffects } from '../../../../src/engine/gate.ts';
+import { isPermitted, permitted } from '../../../../src/core/permit.ts';
+import { noEffects, restartEffect } from '../../../../src/engine/gate.ts';
+import { reusingPermits } from '../../../../src/engine/run-gate.ts';
 import { destroyCommand } from '../../../../src/features/pull-requests/cards.ts';
 import { createFreezeChecks } from '../../../../src/workflows/freeze/check.ts';
 import { passedPlan } from '../../../../src/workflows/gate/gate.ts';
@@ -77,6 +78,25 @@ describe('a permit for another app', () => {
     );
     await expect(act(check.restrict(view))).rejects.toThrow(refusal);
   });
+});
+
+test('a permit to restart a workload doesn’t fit its namesake in another namespace', () => {
+  const { permit } = passedPlan([], [{ ...noEffects('sync', app), restarts: [workload('media/web')] }]);
+  const fits = (name: string) => isPermitted(permit, restartEffect(workload(name)));
+  expect(['media/web', 'home/web'].map(fits)).toEqual([true, false]);
+});
+
+test('a permit is reused for 30 seconds, and then the guards run again', async () => {
+  let now = 0;
+  const pass = vi.fn(async () => passedPlan([]).permit);
+  const gate = reusingPermits(
+    () => ({ clock: { monotonic: () => now } }),
+    () => noEffects('sync', app),
+    pass,
+  );
+  const passes: number[] = [];
+  for (now of [0, 30_000, 30_001]) passes.push(await gate().then(() => pass.mock.calls.length));
+  expect(passes).toEqual([1, 1, 2]);
 });
 
 /** Runs `act` once, just before the first call of a port's method. */

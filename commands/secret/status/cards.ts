@@ -30,6 +30,7 @@ import type { CommandContext } from '../../../src/interfaces/dispatcher/command.
 import { enterValueAction } from '../../../src/keys/answer/cards.ts';
 import { describeSimilarKey, isFailingSecret, mayLackValues } from '../../../src/keys/selection/missing.ts';
 import { joinNames } from '../../../src/workflows/health/incident.ts';
+import { maxOfferedKeys } from '../../../src/workflows/new-values/request.ts';
 import { allHolders, type StatusInventory } from './inventory.ts';
 import type { PathStatus } from './reads.ts';
 import { causeOf, unmetTitle } from './references.ts';
@@ -148,6 +149,7 @@ function provideActions(secret: Secret, paths: readonly PathStatus[], unmet: Inv
     facts.errorCode === 'vault-missing' && (lost === undefined || secret.target.skipsMissing === true);
   const actions = paths
     .filter((each) => lacksValues(each) || (isEmpty(each) && mayLackValues(secret.target)))
+    .filter(({ missing }) => missing.length <= maxOfferedKeys)
     .map((each) => provideAction(secret, each));
   return uniqueBy(actions, ({ command }) => command.line);
 }

@@ -115,7 +115,7 @@ export function explainKey(
   if (isAbsentEntry(reader, key, keysAt)) return 'not-in-vault';
   if (contents.keys.includes(key)) return 'not-synced';
   const names = [KeyName.safeParse(key).data ?? []].flat();
-  const wouldHelp = findMissingInputs(reader, () => false, names)
+  const wouldHelp = findMissingInputs(reader, (path, name) => keysAt(path)?.includes(name) === true, names)
     .flat()
     .some((place) => {
       const withKey: KeysAt = (path) => (path === place.path ? [place.key] : keysAt(path));

@@ -24,7 +24,9 @@ export function hasNeverSynced({ syncedResourceVersion, refreshTime }: SyncedSec
 export function mayLackNamedKeys({ workloads }: AppPorts, secret: SyncedSecret): boolean {
   return (
     secret.reads.some(({ how }) => how === 'extract') &&
-    workloads.workloadsUsing(secret.namespace, secret.targetSecret).some(({ requiredKeys }) => requiredKeys)
+    workloads
+      .workloadsUsing(secret.namespace, secret.targetSecret)
+      .some(({ requiredKeys, subPaths = [] }) => requiredKeys !== undefined || subPaths.length > 0)
   );
 }
 

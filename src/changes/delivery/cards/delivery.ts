@@ -266,7 +266,10 @@ function remediesFor(
   isFrozen: boolean,
 ): { readonly lines: readonly Text[]; readonly actions: readonly Action[] } {
   const enter = enterAction(state, state.target);
-  const sync = [enter ?? (canSync(state) ? syncAction(state.target, isFrozen) : [])].flat();
+  // An ExternalSecret that was failing before needs a repair first.
+  const wasFailing =
+    state.readers.every(({ reason }) => reason?.code === 'still-failing') && state.readers.length > 0;
+  const sync = [enter ?? (canSync(state) && !wasFailing ? syncAction(state.target, isFrozen) : [])].flat();
   if (rollBack === undefined || !hasFailure(state) || isUndoFutile(state))
     return { lines: [], actions: sync };
   if (!isValueSuspect(state)) return { lines: [], actions: [...sync, rollBack] };

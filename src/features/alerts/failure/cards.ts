@@ -100,10 +100,10 @@ function repairLine(incident: FailureIncident): Text {
 
 /**
  * Returns the buttons that fix the failure. If Vault lacks a key, they lead to the plan for its value. Any other cause
- * must be fixed outside the bot, so a single failing ExternalSecret gets only a button to sync it afterwards.
+ * must be fixed outside the bot, and a sync would be refused or fail until then.
  */
 function repairActions(incident: FailureIncident): readonly Action[] {
-  const [first, second] = incident.members;
+  const [first] = incident.members;
   const missing = missingKeysOf(incident);
   if (first === undefined || incident.isLost === true) return [];
   const target = first.name;
@@ -117,10 +117,7 @@ function repairActions(incident: FailureIncident): readonly Action[] {
       provide,
       { label: 'Enter a value', command: botCommand('secret set', { target, properties: missing }) },
     ];
-  if (incident.needsKeyNames === true) return [provide];
-  return second === undefined
-    ? [{ label: 'Sync', command: botCommand('secret sync', { target: first.name }) }]
-    : [];
+  return incident.needsKeyNames === true ? [provide] : [];
 }
 
 export const maxNamed = 10;

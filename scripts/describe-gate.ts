@@ -21,7 +21,8 @@ const findings: Readonly<Record<FindingCode, string>> = {
     'An added key would push out an [old encryption key](special-cases.md#old-encryption-keys), or the last version that worked',
   'removed-other-key': 'An app would restart without another removed key',
   'key-not-delivered':
-    'A workload that is restarted, or that names the written key, [needs a key that its Secret lacks](verification.md#keys-that-a-workload-needs)',
+    'A workload that is restarted, or whose Secret changes, [lacks a key](verification.md#keys-that-a-workload-needs). The schedule skips that rotation.',
+  'keys-unchecked': 'The bot couldn’t check for that',
   'last-copies-unchecked': 'The bot couldn’t check for lost values',
   'leaked-before': 'A key is entered again while its leak is open',
   'former-path': 'A path that nothing reads has a similar name, and keys that a new ExternalSecret lacks',

@@ -148,6 +148,8 @@ const wording = {
   // These name the problem, as a clause.
   'last-copies-unchecked': (problems) =>
     `Chatelaine couldn’t check whether running pods or their Secrets have the only copy of a value that Vault has lost: ${listInProse(problems)}.`,
+  'keys-unchecked': (problems) =>
+    `Chatelaine couldn’t check whether the workloads get every key that they need: ${listInProse(problems)}.`,
   'keys-unlisted': (problems) =>
     `Chatelaine couldn’t list the keys of every version, so it may have missed an encryption key: ${listInProse(problems)}.`,
   'not-remembered': (problems) =>

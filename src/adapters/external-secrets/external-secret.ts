@@ -335,8 +335,13 @@ function formatUsesOf(
   isRewritten: boolean,
 ): Pick<SecretSummary, 'formatUses'> {
   const templateUses = [...findTemplateUses(template), ...findTlsUses(template)];
-  if (templateUses.length === 0) return {};
-  return { formatUses: { templateUses, ...(isRewritten && { rewritesKeys: true }) } };
+  if (templateUses.length === 0 && !isRewritten) return {};
+  return {
+    formatUses: {
+      ...(templateUses.length > 0 && { templateUses }),
+      ...(isRewritten && { rewritesKeys: true }),
+    },
+  };
 }
 
 /**

@@ -6,6 +6,7 @@ import type { DeliveryChoices } from '../delivery/plan/choices.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { possibleChanges, predictRecipients, type Recipients } from '../delivery/plan/recipients.ts';
 import { findOverrideHolders } from '../overrides/holders.ts';
+import { findOtherStoreHolders, type OldValueRisk } from '../overrides/other-stores.ts';
 import { findReading } from '../reading/reading.ts';
 import { findUnreachedHolders } from '../references/holders.ts';
 
@@ -15,12 +16,16 @@ import { findUnreachedHolders } from '../references/holders.ts';
  */
 export async function recipientsOfKeys(
   context: Omit<PlanContext, 'settings'>,
-  { rereads, ...write }: VaultWrite & Pick<DeliveryChoices, 'rereads'>,
+  {
+    rereads,
+    risk,
+    ...write
+  }: VaultWrite & Pick<DeliveryChoices, 'rereads'> & { readonly risk?: OldValueRisk | undefined },
   isWholePath = write.keys === undefined,
 ): Promise<Recipients> {
   const { secretSync, vault, call } = context;
-  const { changes, ...predicted } = await predictRecipients(context, write);
-  const { consumers, possibleConsumers = [] } = predicted;
+  const { changes, overridable, ...predicted } = await predictRecipients(context, write);
+  const { consumers, possibleConsumers = [], others = [] } = predicted;
   const secretKeys = new Map(changes.map((each) => [each.reader, each.keys]));
   const complete = await findReading(
     context,
@@ -31,13 +36,14 @@ export async function recipientsOfKeys(
     ...predicted,
     consumers: consumers.map(complete),
     possibleConsumers: possibleConsumers.map(complete),
+    others: [...others, ...(await findOtherStoreHolders(context, write, overridable, risk))],
   };
-  if (isWholePath) return recipients;
-  const { path, keys = [] } = write;
+  const { path, keys } = write;
+  if (keys === undefined) return recipients;
   const changesOf = async (key: KeyName) =>
     possibleChanges(await secretSync.predictEffects({ ...write, keys: [key] }, vault, call));
   const changesByKey = async () => (keys.length === 1 ? [changes] : Promise.all(keys.map(changesOf)));
-  const overrides = await findOverrideHolders(context, { path, changes, changesByKey });
-  const unreached = await findUnreachedHolders(context, write);
-  return { ...recipients, others: [...(recipients.others ?? []), ...overrides, ...unreached] };
+  const overrides = isWholePath ? [] : await findOverrideHolders(context, { path, changes, changesByKey });
+  const unreached = await findUnreachedHolders(context, write, predicted.readers);
+  return { ...recipients, others: [...recipients.others, ...overrides, ...unreached] };
 }

@@ -12,6 +12,7 @@ import { uniqueHolders } from '../delivery/other-holders.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import type { Recipients } from '../delivery/plan/recipients.ts';
 import { formatWorkload, type OtherHolder } from '../delivery/state.ts';
+import { mayUseOtherStore } from '../overrides/other-stores.ts';
 import { unlistedKeysHolder } from '../references/holders.ts';
 import type { NewestValue, NewestVersion, PartialChange } from './newest-value.ts';
 import { recipientsOfKeys } from './recipients.ts';
@@ -35,7 +36,9 @@ export async function predictVersionEffects(
     versions: all.map(({ version }) => version),
     others: all
       .flatMap(({ others = [] }) => others)
-      .filter(({ state, reason }) => state !== 'unaffected' || reason?.code === 'own-value'),
+      .filter(
+        (each) => each.state !== 'unaffected' || each.reason?.code === 'own-value' || mayUseOtherStore(each),
+      ),
     doubtAbout: (reader) => all.map((each) => each.doubtAbout?.(reader)).find((doubt) => doubt !== undefined),
   };
 }

@@ -41,6 +41,11 @@ export async function findRetention(
   const { vault, cluster, secretSync, workloads, call } = context;
   const { path } = rotation;
   const keys = await listKeysByVersion(context, path);
+  const { rotated } = rotation;
+  const effects =
+    rotated.length === 0 ? [] : await secretSync.predictEffects({ path, keys: rotated }, vault, call);
+  // Another store may have a copy of the old value.
+  const overriding = effects.flatMap((each) => (each.state === 'overridden' && each.by ? each.reader : []));
   // Listing the keys is slow, at one request per version. Read everything else afterwards, so
   // that it is current when deciding what to delete.
   const others = await findOtherHoldersOfPath(context, path);
@@ -61,7 +66,7 @@ export async function findRetention(
       .filter(({ workload }) => !rotation.restarted.includes(formatWorkload(workload))),
   );
   const facts = { ...rotation, consumers, others, keys, metadata, readers, otherReaders, isClusterVisible };
-  const { deletable, kept } = decideRetention(facts);
+  const { deletable, kept } = decideRetention({ ...facts, overriding });
   const states = keyStatesOf(setupOf(context, path), metadata);
   const needed = deletable.flatMap((version) =>
     states

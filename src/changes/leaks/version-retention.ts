@@ -24,7 +24,7 @@ export interface RetentionFacts {
   readonly metadata: Pick<SecretMetadata, 'currentVersion' | 'versions' | keyof StoredEntries>;
   /** The version that the rotation wrote. It differs from the previous version only in the `rotated` keys. */
   readonly written: number;
-  readonly rotated: readonly string[];
+  readonly rotated: readonly KeyName[];
   /** The keys in each version. A version is missing if its keys couldn't be listed. */
   readonly keys: ReadonlyMap<number, readonly KeyPath[]>;
   /** False if the lists of ExternalSecrets may be out of date, because the bot has no current data for a cluster. */
@@ -32,6 +32,8 @@ export interface RetentionFacts {
   readonly readers: readonly SyncedSecret[];
   /** The ExternalSecrets that were verified to have the written version. */
   readonly verified: readonly ObjectName[];
+  /** The ExternalSecrets that read the rotated keys, but take them from another path instead. */
+  readonly overriding?: readonly SyncedSecret[];
   /** The workloads of all the path's ExternalSecrets, including those that use only keys that weren't rotated. */
   readonly consumers: readonly ObservedConsumer[];
   /** The workloads that were restarted with the written version, such as `Deployment media/jellyfin`. */
@@ -193,15 +195,16 @@ function overlaps(one: string, other: string): boolean {
 
 /** Whether the ExternalSecret's Secret may still contain values that exist only in this version. */
 function mayHoldVersion(
-  { verified, rotated, written, metadata }: RetentionFacts,
+  { verified, overriding = [], rotated, written, metadata }: RetentionFacts,
   secret: SyncedSecret,
   { reads, version }: { readonly reads: readonly SecretRead[]; readonly version: number },
 ): boolean {
-  if (verified.some((each) => formatObjectName(each) === formatObjectName(secret))) return false;
+  const isSame = (each: ObjectName): boolean => formatObjectName(each) === formatObjectName(secret);
+  if (verified.some(isSame)) return false;
   const readsRotatedKey = reads.some(
     ({ property }) => property === undefined || rotated.some((key) => overlaps(property, key)),
   );
-  if (readsRotatedKey) return true;
+  if (readsRotatedKey && !overriding.some(isSame)) return true;
   if (version === written - 1) return false;
   const next = metadata.versions.find((each) => each.version === version + 1);
   return next === undefined || !hasSyncedSince(secret, next);

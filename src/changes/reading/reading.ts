@@ -45,7 +45,7 @@ export async function findReading(
   const [servers, metadata] = await Promise.all([
     findServers(context, change, consumers),
     consumers.some(({ workload }) => followsAnswer(workload))
-      ? (change.metadata ?? readMetadata(context, change.path))
+      ? (change.metadata ?? readMetadataIfAny(context, change.path))
       : undefined,
   ]);
   // Threat: the app read the file only at startup after all, and its leak is closed while it still uses the value.
@@ -64,7 +64,10 @@ export async function findReading(
   };
 }
 
-function readMetadata({ vault, call }: ReadingContext, path: VaultPath): Promise<SecretMetadata | undefined> {
+export function readMetadataIfAny(
+  { vault, call }: ReadingContext,
+  path: VaultPath,
+): Promise<SecretMetadata | undefined> {
   return vault.metadata(path, call).catch((error: unknown) => {
     if (!isKnownError(error, 'vault-missing')) throw error;
     return undefined;

@@ -1,15 +1,14 @@
 /** Turns the keys that workloads lack into entries of an inventory. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
-import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
+import { formatObjectName, type KeyName, type ObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { KeysAt, SecretSync, VaultWrite } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { maySupply } from '../../engine/permissions/visible-secrets.ts';
-import { existingKeys } from '../../keys/selection/existing.ts';
 import { type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
 import { findMissingReferences, type MissingReference, type ReferencePorts } from './compare.ts';
+import { type KeysAfterWrites, readKeysAfter } from './key-names.ts';
 
 type Ports = ReferencePorts & {
   readonly secretSync: Pick<SecretSync, 'readersOf'>;
@@ -37,54 +36,68 @@ export function missingKeyReason({
   };
 }
 
-interface Unreached {
+interface Unreached extends Pick<KeysAfterWrites, 'problem'> {
   readonly missing: readonly MissingReference[];
-  /** Set if more may be missing, because Vault didn't list the path's keys. */
-  readonly problem?: string;
 }
 
-/** The workloads that may need a written value, but don't get it. It only asks Vault if the path's other keys could supply one. */
-export async function findUnreached(ports: Ports, write: VaultWrite): Promise<Unreached> {
-  const missing = unreachedWith(ports, { ...write, tree: write.tree ?? new Map() });
-  if (write.tree !== undefined || missing.length === 0) return { missing };
-  try {
-    const tree = await existingKeys(ports.vault, write.path, ports.call);
-    return { missing: unreachedWith(ports, { ...write, tree }) };
-  } catch (error) {
-    if (!isRecoverable(error, ports.call)) throw error;
-    return { missing: unreachedWith(ports, write), problem: error.problem };
-  }
-}
-
-function unreachedWith(
+/**
+ * Finds the workloads that lack any key of a Secret that the write changes (`changed`), because a template may have
+ * renamed the written one. For the other Secrets, only a key that may have had the written value counts.
+ */
+export async function findUnreached(
   ports: Ports,
-  { path, keys: written = [], tree }: VaultWrite,
-): readonly MissingReference[] {
-  const after = tree && [...tree.keys(), ...written];
-  const keysAt: KeysAt = (each) => (each === path ? after : undefined);
-  return ports.secretSync.readersOf(path).flatMap((reader) =>
-    findMissingReferences(ports, reader, keysAt).flatMap((found) => {
-      const supplied = written.flatMap((key) =>
-        reader.reads
-          .filter((read) => read.path === path && maySupply(read, key))
-          .map(({ secretKey, prefix = '' }) => secretKey ?? `${prefix}${key}`),
-      );
-      const { readKeys, emptied } = ports.secretSync.secretContents(reader, keysAt);
-      const mayHoldValue = (key: string): boolean => {
-        if (found.cause === 'emptied') return supplied.some((name) => emptied?.inputs.includes(name));
-        // A key that isn't named after another value may have had this one under an earlier spec.
-        const isOther = found.cause === 'not-in-vault' || [...readKeys, ...(after ?? [])].includes(key);
-        return !isOther && supplied.length > 0 && found.workload.ready > 0;
-      };
-      const keys = found.keys.filter((key) => [...written, ...supplied].includes(key) || mayHoldValue(key));
-      return keys.length === 0 ? [] : { ...found, keys };
-    }),
+  { keys: written = [], ...write }: VaultWrite,
+  changed: readonly ObjectName[],
+): Promise<Unreached> {
+  const readers = ports.secretSync.readersOf(write.path);
+  const find = (keysAt: KeysAt): readonly MissingReference[] =>
+    readers.flatMap((reader) => findMissingReferences(ports, reader, keysAt));
+  const { keysAt, problem } = await readKeysAfter(ports, [{ ...write, keys: written }], readers, (each) =>
+    find(each).map(({ reader }) => reader),
   );
+  const names = new Set(changed.map(formatObjectName));
+  const missing = find(keysAt).flatMap((found) => {
+    // A new app may get its other keys from the same request.
+    const isAwaited = found.cause === 'not-in-vault' && found.reader.ready.status !== 'True';
+    if (names.has(formatObjectName(found.reader)) && !isAwaited) return found;
+    const keys = keysWithOldValue(ports, found, { path: write.path, written, keysAt });
+    return keys.length === 0 ? [] : { ...found, keys };
+  });
+  return { missing, ...(problem !== undefined && { problem }) };
+}
+
+function keysWithOldValue(
+  { secretSync }: Ports,
+  { reader, workload, keys, cause }: MissingReference,
+  {
+    path,
+    written,
+    keysAt,
+  }: { readonly path: VaultPath; readonly written: readonly KeyName[]; readonly keysAt: KeysAt },
+): readonly string[] {
+  const supplied = written.flatMap((key) =>
+    reader.reads
+      .filter((read) => read.path === path && maySupply(read, key))
+      .map(({ secretKey, prefix = '' }) => secretKey ?? `${prefix}${key}`),
+  );
+  const { readKeys, emptied } = secretSync.secretContents(reader, keysAt);
+  const mayHoldValue = (key: string): boolean => {
+    if (cause === 'emptied')
+      return supplied.some((name) => reader.rewritesKeys ?? emptied?.inputs.includes(name));
+    // A key that isn't named after another value may have had this one under an earlier spec.
+    const isOther = cause === 'not-in-vault' || [...readKeys, ...(keysAt(path) ?? [])].includes(key);
+    return !isOther && supplied.length > 0 && workload.ready > 0;
+  };
+  return keys.filter((key) => [...written, ...supplied].includes(key) || mayHoldValue(key));
 }
 
 /** Their pods may have the old value, from an earlier spec. */
-export async function findUnreachedHolders(ports: Ports, write: VaultWrite): Promise<readonly OtherHolder[]> {
-  const { missing, problem } = await findUnreached(ports, write);
+export async function findUnreachedHolders(
+  ports: Ports,
+  write: VaultWrite,
+  changed: readonly ObjectName[],
+): Promise<readonly OtherHolder[]> {
+  const { missing, problem } = await findUnreached(ports, write, changed);
   const holders = missing
     .slice(0, maxWorkloads)
     .map(({ workload: { kind, namespace, name }, ...found }) =>

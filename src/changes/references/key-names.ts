@@ -1,23 +1,67 @@
 /** Supplies the key names with which references are compared, from Vault or from the catalog. */
 
 import type { Call } from '../../core/async/call.ts';
-import type { VaultPath } from '../../core/names/names.ts';
-import type { KeysAt, SyncedSecret } from '../../core/ports/secret-sync.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
+import { mapConcurrently } from '../../core/async/map-concurrently.ts';
+import { isKnownError } from '../../core/errors.ts';
+import type { KeysAt, SyncedSecret, VaultWrite } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { Catalog } from '../../keys/catalog/catalog.ts';
 import { existingKeys } from '../../keys/selection/existing.ts';
+import { mayHideEmptiedLine } from './compare.ts';
 
-/** Throws Vault's errors. */
+const maxConcurrentReads = 8;
+
+/** The keys of a path that the bot may not list are unknown. Throws Vault's other errors. */
 export async function readKeyNames(
   vault: Pick<Vault, 'versionKeys'>,
   readers: readonly SyncedSecret[],
   call: Call,
 ): Promise<KeysAt> {
-  const names = new Map<VaultPath, readonly string[]>();
-  for (const path of new Set(readers.flatMap(pathsOf)))
-    names.set(path, [...(await existingKeys(vault, path, call)).keys()]);
-  return unlessRetained((path) => names.get(path), readers);
+  const paths = [...new Set(readers.flatMap(pathsOf))];
+  const found = await mapConcurrently(paths, maxConcurrentReads, async (path) => {
+    const tree = await existingKeys(vault, path, call).catch((error: unknown) => {
+      if (!isKnownError(error, 'vault-denied')) throw error;
+    });
+    return [path, tree && [...tree.keys()]] as const;
+  });
+  const names = new Map(found);
+  return unlessRetained((path) => names.get(path) ?? undefined, readers);
+}
+
+export interface KeysAfterWrites {
+  readonly keysAt: KeysAt;
+  /** Set if more keys may be missing than `keysAt` shows, because Vault didn't answer. */
+  readonly problem?: string;
+}
+
+/**
+ * Returns the keys that the readers' paths will have after some writes. A write without `keys` leaves unknown ones. Vault
+ * is only asked if that can change a comparison: `findLacking` names the readers whose workloads lack a key.
+ */
+export async function readKeysAfter(
+  { vault, call }: { readonly vault: Pick<Vault, 'versionKeys'>; readonly call: Call },
+  writes: readonly VaultWrite[],
+  readers: readonly SyncedSecret[],
+  findLacking: (keysAt: KeysAt) => readonly SyncedSecret[],
+): Promise<KeysAfterWrites> {
+  const after =
+    (before: KeysAt): KeysAt =>
+    (path) =>
+      writes
+        .filter((each) => each.path === path)
+        .reduce(
+          (all, { keys, tree }) => keys && (tree ? [...tree.keys(), ...keys] : all && [...all, ...keys]),
+          before(path),
+        );
+  const asked = [...findLacking(after(() => [])), ...readers.filter(mayHideEmptiedLine)];
+  try {
+    return { keysAt: after(await readKeyNames(vault, asked, call)) };
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return { keysAt: after(() => undefined), problem: error.problem };
+  }
 }
 
 /** The catalog doesn't tell `tls.crt` from a key that is nested in `tls`, so this lists both. */

@@ -13,6 +13,7 @@ import { findAnyDatabaseUsage } from '../delivery/plan/database-usage.ts';
 import { predictRecipients } from '../delivery/plan/recipients.ts';
 import { keepsPreviousValue } from '../delivery/plan/restart-decision.ts';
 import { type ConsumerProgress, type DeliveryState, formatWorkload } from '../delivery/state.ts';
+import { mayUseOtherStore } from '../overrides/other-stores.ts';
 
 interface DeliveredKeys {
   readonly path: VaultPath;
@@ -27,14 +28,16 @@ const maxConcurrentKeys = 8;
 
 /**
  * A value is used once an operator has applied it, or a pod has run with it and so has every server that requires it.
- * A CronJob, a Flux object or a file that may have been reread shows nothing. If a lookup fails, no key counts as used.
+ * A CronJob, a Flux object or a file that may have been reread shows nothing. No key counts as used if a lookup fails, or
+ * if another store may override one.
  */
 export async function findUnusedKeys(
   context: PlanContext,
-  progress: Pick<DeliveryState, 'consumers' | 'databaseUsers'>,
+  progress: Pick<DeliveryState, 'consumers' | 'databaseUsers' | 'others'>,
   delivered: DeliveredKeys,
 ): Promise<readonly KeyName[]> {
   const { path, keys } = delivered;
+  if (progress.others?.some(mayUseOtherStore)) return keys;
   try {
     const tree = await readSharedTree(context, progress.consumers, delivered);
     const hasPod = await mapConcurrently(keys, maxConcurrentKeys, (key) =>

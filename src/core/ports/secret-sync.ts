@@ -129,7 +129,11 @@ export interface SecretContents {
 export type OutlineSource = Pick<Vault, 'mount' | 'versionKeys' | 'list' | 'metadata'>;
 
 /** What a write to Vault does to the Secret of one ExternalSecret, once that has synced. */
-export type SecretEffect = { readonly reader: SyncedSecret } & (
+export type SecretEffect = {
+  readonly reader: SyncedSecret;
+  /** Set if a later entry reads another store, whose keys the bot can't list. The rest assumes that they are other keys. */
+  readonly mayBeOverridden?: true;
+} & (
   | {
       readonly state: 'changed';
       /** The Secret keys that certainly change. Empty if the bot can't name them. */
@@ -188,7 +192,7 @@ export interface SyncedSecret extends ObjectName {
   }[];
   /** The values on whose format its template depends. Absent if there are none. */
   readonly templateUses?: readonly TemplateUse[];
-  /** Set together with `templateUses` if a `rewrite` renames the keys before the template sees them. */
+  /** Set if a `rewrite` renames the keys before a template sees them. */
   readonly rewritesKeys?: true;
   /** Set if it applies a decoding strategy to a static role's password. */
   readonly decodesPassword?: true;

@@ -64,6 +64,18 @@ export const otherHolderReasons = {
   'key-overridden': withParameters({ by: text.optional() }, ({ by = 'another entry' }) => ({
     it: `is not affected, because it overrides this key with a value from ${by}`,
   })),
+  'other-store-may-override': withParameters(
+    { target: text, risk: z.enum(['leak', 'revocation']).optional() },
+    ({ target, risk }) => {
+      const advice = {
+        leak: `. If that store doesn’t have the leaked value, run ${commandExample('secret dismiss', { target, kind: 'leaked', reason: 'checked' })}`,
+        revocation: '. Don’t revoke the old value until you have checked that store',
+      };
+      return {
+        it: `also reads another store, which may supply the same key, so the app may not use Vault’s value${risk ? advice[risk] : ''}`,
+      };
+    },
+  ),
 
   /** `by` is the Secret that takes precedence, if it is one. */
   'variable-overridden': withParameters(

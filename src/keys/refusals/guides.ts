@@ -17,6 +17,7 @@ const sections: readonly { readonly guide: string; readonly codes: readonly Refu
     ],
   },
   { guide: 'rotation.md#value-formats', codes: ['recipe-unreadable'] },
+  { guide: 'verification.md#keys-that-a-workload-needs', codes: ['workload-lacks-key'] },
   { guide: 'rotation.md#servers', codes: ['server-not-restartable'] },
   {
     guide: 'special-cases.md#several-paths-and-nested-keys',

@@ -73,6 +73,8 @@ export interface RefusalParameters {
   /** `problems` are clauses. */
   undeliverable: OfSecret & { readonly problems: readonly string[] };
   'server-not-restartable': OfSecret;
+  /** `problems` are sentences. */
+  'workload-lacks-key': OfSecret & { readonly problems: readonly string[] };
   'working-version-dropped': OfKey & { readonly version: number };
   'encryption-key-dropped': OfKey &
     Pick<SecretMetadata, 'maxVersions'> & { readonly where: string; readonly version: number };

@@ -21,6 +21,7 @@ export const remedies: Readonly<Record<RefusalCode, Remedy>> = {
   'restart-held': 'wait',
   undeliverable: 'wait',
   'server-not-restartable': 'setup',
+  'workload-lacks-key': 'setup',
   'working-version-dropped': 'wait',
   'encryption-key-dropped': 'setup',
   'key-removed': 'none',

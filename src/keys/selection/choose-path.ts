@@ -63,7 +63,7 @@ async function locate(
   const { keys, path: chosen } = request;
   const { mount } = context.vault;
   const keysByPath = await readKeys(context, pathsOf(secret.target));
-  const sources = keys.map((name) => sourcesOf(secret.target, name, keysByPath));
+  const sources = keys.map((name) => sourcesOf(secret.target, name, keysByPath, chosen !== undefined));
   const missing = keys.filter((_, index) => sources[index]?.length === 0);
   const isComplete = missing.length === 0;
   if (chosen === undefined && !isComplete && hasRoles(secret)) return undefined;

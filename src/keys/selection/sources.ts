@@ -9,11 +9,21 @@ import { hasKey, isNestedKey } from './nested.ts';
 /** The keys of each path. A path whose keys can't be read has no entry. */
 export type KeysByPath = ReadonlyMap<VaultPath, KeyTree>;
 
-/** Returns one path if it is certain which supplies the key, and otherwise every path that may. */
-export function sourcesOf(reader: SyncedSecret, name: KeyName, keys: KeysByPath): readonly VaultPath[] {
+/**
+ * Returns one path if it is certain which supplies the key, and otherwise every path that may. If the user `hasChosen`
+ * one, an unclear template counts as a doubt too, because scripts rely on either path being accepted.
+ */
+export function sourcesOf(
+  reader: SyncedSecret,
+  name: KeyName,
+  keys: KeysByPath,
+  hasChosen = false,
+): readonly VaultPath[] {
+  const isOpen = hasChosen && !reader.isPlain && reader.template === undefined;
   const reads = reader.reads.filter((read) => maySupply(read, name) && mayHave(read, name, keys));
   const winner = reads.findLast(({ how }) => how === 'data') ?? reads.at(-1);
-  if (winner !== undefined && keys.has(winner.path) && collide(reader, reads, name)) return [winner.path];
+  if (!isOpen && winner !== undefined && keys.has(winner.path) && collide(reader, reads, name))
+    return [winner.path];
   return [...new Set(reads.map(({ path }) => path))];
 }
 
@@ -41,11 +51,8 @@ function mayHave(read: SecretRead, name: KeyName, keys: KeysByPath): boolean {
 
 /** Whether all these reads deliver the key under its own name, so that only one of their values is used. */
 function collide(reader: SyncedSecret, reads: readonly SecretRead[], name: KeyName): boolean {
-  // Whether keys keep their names from Vault. If the ExternalSecret has a `rewrite`, neither `isPlain` nor `template`
-  // is set.
-  const keepsNames = reader.isPlain === true || reader.template !== undefined;
   const isReplaced = reader.reads.some(({ secretKey, property }) => secretKey === name && property !== name);
-  if (!keepsNames || isReplaced || name.includes('.')) return false;
+  if (reader.rewritesKeys || isReplaced || name.includes('.')) return false;
   return reads.every(
     ({ how, secretKey, version, selector }) =>
       version === undefined && selector === undefined && (how === 'extract' || secretKey === name),

@@ -23,18 +23,35 @@ export function replacesLeakInPods(
 ): boolean {
   return reportedKeys(metadata).some((key) => {
     const facts = readKeyFacts(setup, metadata, key);
-    const changes = keys?.some((each) => key === each || key.startsWith(`${each}.`)) ?? true;
+    const changes = isAmong(keys, key);
     return facts.values.some(
       (each) => each.leaked !== undefined && !isOutOfUse(facts, each) && (changes || isReplacedValue(each)),
     );
   });
 }
 
-/** The open leaks whose value is still the newest one in Vault. */
-export function findUnreplacedLeaks(setup: PathSetup, metadata: Dated): readonly KeyWork[] {
+function isAmong(keys: readonly KeyName[] | undefined, key: KeyName): boolean {
+  return keys?.some((each) => key === each || key.startsWith(`${each}.`)) ?? true;
+}
+
+function findUndismissedLeaks(setup: PathSetup, metadata: Dated): readonly KeyWork[] {
   return keyStatesOf(setup, metadata)
     .flatMap(({ leaks }) => leaks)
-    .filter((leak) => !leak.isReplaced && findDismissal(metadata, 'leaked', leak) === undefined);
+    .filter((leak) => findDismissal(metadata, 'leaked', leak) === undefined);
+}
+
+/** Without `keys`, any key counts. */
+export function hasOpenLeak(
+  setup: PathSetup,
+  metadata: Dated,
+  keys: readonly KeyName[] | undefined,
+): boolean {
+  return findUndismissedLeaks(setup, metadata).some(({ key }) => isAmong(keys, key));
+}
+
+/** The open leaks whose value is still the newest one in Vault. */
+export function findUnreplacedLeaks(setup: PathSetup, metadata: Dated): readonly KeyWork[] {
+  return findUndismissedLeaks(setup, metadata).filter(({ isReplaced }) => !isReplaced);
 }
 
 export function isReported(metadata: Dated, key: KeyName): boolean {

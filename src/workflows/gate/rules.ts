@@ -46,8 +46,9 @@ export const rules = {
   'removed-key': { script: 'warn', nobody: 'stop' },
   'drops-version': { script: 'warn', nobody: 'stop' },
   'removed-other-key': { script: 'warn', nobody: 'warn' },
-  // The result names the workload anyway, as unverified or failing.
+  // The result names the workload anyway, as unverified or failing. The schedule skips the key when it plans.
   'key-not-delivered': { script: 'warn', nobody: 'warn', isDoubt: true },
+  'keys-unchecked': { script: 'warn', nobody: 'warn', isDoubt: true },
   'last-copies-unchecked': { script: 'warn', nobody: 'warn' },
   'leaked-before': { script: 'warn', nobody: 'warn' },
   'running-keys-stored': { script: 'warn', nobody: 'warn', isDoubt: true },

@@ -38,6 +38,7 @@ export function questionAbout({ code, target }: Found): { readonly title: string
     'removed-key': anyway('This restarts an app without its encryption key'),
     'removed-other-key': anyway('This restarts an app without a key that it had'),
     'key-not-delivered': anyway('A workload needs a key that its Secret lacks'),
+    'keys-unchecked': anyway('Can’t tell whether the workloads can start again'),
     'drops-version': anyway('This makes Vault drop a version that is still needed'),
     'last-copies-unchecked': anyway('Can’t tell whether this destroys the only copy of a value'),
     'leaked-before': { title: `Do you have a new value for ${target}?`, label: 'Yes, it is new' },

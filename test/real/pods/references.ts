@@ -1,6 +1,9 @@
 /** Scenarios in which a pod starts without a value that it names. */
 
 import { expect } from 'vitest';
+import { applyManifests } from '../servers/manifests.ts';
+import { workloadManifest } from './app-manifests.ts';
+import { rotate } from './commands.ts';
 import { scenario } from './scenario.ts';
 
 export function references(): void {
@@ -16,6 +19,22 @@ export function references(): void {
       const { state, text } = await chat.ask(`/secret status ${app.id}`);
       expect(state).not.toBe('success');
       expect(text).toMatch(/API_KEY.* by subPath/);
+    },
+  );
+
+  scenario(
+    'a rotation asks about a missing key, and doesn’t blame its value',
+    async ({ bot, apps, chat }) => {
+      const app = await apps.start();
+      const env = [{ name: 'SMTP', valueFrom: { secretKeyRef: { name: 'web', key: 'SMTP_PASSWORD' } } }];
+      await applyManifests(bot.cluster.adminApi, [workloadManifest(apps.namespace, { container: { env } })]);
+      await app.podThat('lacks the key', (pod) => JSON.stringify(pod).includes('CreateContainerConfigError'));
+      expect((await chat.ask(rotate(app))).text).toMatch(/SMTP_PASSWORD[^]*Run anyway/);
+      expect(await app.valueInVault(2)).toBeUndefined();
+      const { state, text } = await chat.ask(`${rotate(app)} --confirm`);
+      expect([state, await app.valueInVault(3)]).toEqual(['failure', undefined]);
+      expect(text).toContain('Secret web lacks SMTP_PASSWORD');
+      expect(text).not.toMatch(/undo/i);
     },
   );
 }

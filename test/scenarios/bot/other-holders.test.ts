@@ -157,9 +157,11 @@ test('uses and rotate say that Reloader runs a CronJob at once', async () => {
     name: 'invoices',
     annotations: { 'reloader.stakater.com/auto': 'true' },
   };
+  const pod = podUsing('app', 'other-key');
+  pod.containers[0].env[0].valueFrom.secretKeyRef.optional = true;
   const spec = {
     schedule: '0 0 1 * *',
-    jobTemplate: { spec: { template: { spec: podUsing('app', 'other-key') } } },
+    jobTemplate: { spec: { template: { spec: pod } } },
   };
   await addSecret('billing/app', {}, [{ apiVersion: 'batch/v1', kind: 'CronJob', metadata, spec }]);
   expect((await world.say('/secret uses billing/app')).text).toContain('Reloader starts an extra Job');

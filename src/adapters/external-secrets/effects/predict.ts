@@ -1,5 +1,6 @@
 /** Predicts which keys of each Kubernetes Secret a write to Vault changes. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Call } from '../../../core/async/call.ts';
 import type { VaultPath } from '../../../core/names/names.ts';
 import type {
@@ -67,9 +68,33 @@ function resolveKey(tree: KeyTree, name: string): KeyPath {
 }
 
 async function predictEffect(subject: Subject, write: TracedWrite): Promise<SecretEffect> {
+  const all = await traceEntries(subject, write);
+  const entries = all.filter((each) => !isUnknownStore(each, all[0]));
+  const effect = await effectOf(subject, entries, write);
+  const [certain, assumed] = [valuesOf(all), valuesOf(entries)];
+  const isCertain =
+    certain.change === assumed.change && keysWith(certain, 'yes').length === keysWith(assumed, 'yes').length;
+  return isCertain ? effect : { ...effect, mayBeOverridden: true };
+}
+
+/** Whether an entry gets unknown keys from another store than `first`, which reads the written path. */
+function isUnknownStore({ source, value }: Entry, first: Entry | undefined): boolean {
+  if (!('how' in source) || first === undefined || !('how' in first.source)) return false;
+  const isUnknown = value.fields === undefined && value.change === 'no';
+  return isUnknown && !isDeepStrictEqual(source.store, first.source.store);
+}
+
+function valuesOf(entries: readonly Entry[]): TracedValue {
+  return mergeObjects(entries.map(({ value }) => value));
+}
+
+async function effectOf(
+  subject: Subject,
+  entries: readonly Entry[],
+  write: TracedWrite,
+): Promise<SecretEffect> {
   const { reader, summary } = subject;
-  const entries = await traceEntries(subject, write);
-  const values = mergeObjects(entries.map(({ value }) => value));
+  const values = valuesOf(entries);
   const data = traceSecretData(summary.templateTexts, values);
   const isRead = entries.some(({ value }) => value.change !== 'no');
   const doubt = findDoubt(subject, { isRead, values, data });

@@ -30,16 +30,23 @@ export function isPureFunction(name: string): boolean {
   return pureFunctions.has(name.replace(/^must(\w)/, (_all, first: string) => first.toLowerCase()));
 }
 
+/** Two characters of punctuation, shortly before. One alone is ordinary text, as in `[.svc, .local]`. */
+const opening = /(?<=([[(<%{|@#?=$!]{2})[\s\S]{0,200})/;
+
+const valueWord = /(?:\$?\.[A-Za-z_]\w{0,252}(?!\w)|[.$](?=[\s\])>%}]))/;
+
 /**
  * External Secrets can be started with other delimiters, which the bot can't see. Whatever they are, an action that
  * reads a value has a word that starts with `.` or `$`, and ends in punctuation, as in `[[ .token ]]` or `<% . %>`.
  */
-const otherAction =
-  /[\s[(<%{|@#?=$!](?:\$?\.[A-Za-z_]\w{0,252}(?!\w)|[.$](?=[\s\])>%}]))[^\n]{0,200}?(?:[\]>%}]|([)|@#?$!~^&])\1)/;
+const otherAction = new RegExp(
+  String.raw`(?<=[\s[(<%{|@#?=$!])(?=[.$])${opening.source}${valueWord.source}[^\n]{0,200}?(?:[\]>%}]|([)|@#?$!~^&])\2)`,
+);
 
 /** Returns the first part of a template's literal text that may be an action with other delimiters. */
 export function findOtherAction(source: string): string | undefined {
-  return otherAction.exec(literalTextOf(source))?.[0];
+  const found = otherAction.exec(literalTextOf(source));
+  return found === null ? undefined : `${found[1]} ${found[0]}`;
 }
 
 function literalTextOf(source: string): string {

@@ -23,7 +23,7 @@ import { type UnloadedCluster, unloadedClusters } from './loading-clusters.ts';
 export interface Recipients {
   readonly readers: readonly SyncedSecret[];
   readonly consumers: readonly Consumer[];
-  /** The workloads whose Secret keys may or may not change. */
+  /** The workloads of the Secrets that may keep their old values through a sync. */
   readonly possibleConsumers?: readonly Consumer[];
   readonly others?: readonly OtherHolder[];
   /** The clusters that weren't loaded when `readers` was listed, and so are missing from it. */
@@ -51,17 +51,23 @@ export interface Recipients {
  */
 const templateDoubts: ReadonlySet<SyncDoubt['code']> = new Set(['template-unreadable', 'template-unclear']);
 
+interface Prediction {
+  readonly changes: readonly SecretChange[];
+  /** The readers that may take the keys from another store instead. */
+  readonly overridable: readonly SyncedSecret[];
+}
+
 /** Reads key names from Vault. It doesn't look for workloads that override a key, which `recipientsOfKeys` adds. */
 export async function predictRecipients(
   context: Omit<PlanContext, 'settings'>,
   write: VaultWrite,
-): Promise<Recipients & { readonly changes: readonly SecretChange[] }> {
+): Promise<Recipients & Prediction> {
   const { secretSync, vault, call } = context;
   const unloaded = unloadedClusters(context.cluster);
   const all = await secretSync.predictEffects(write, vault, call);
   const effects = all.filter(isRecipient);
   const byName = new Map(effects.map((effect) => [formatObjectName(effect.reader), effect]));
-  const consumers = affectedWorkloads(context, effects.flatMap(certainChange));
+  const consumers = affectedWorkloads(context, possibleChanges(effects.filter(needsRestarts)));
   const changes = possibleChanges(effects);
   const possible = affectedWorkloads(context, changes);
   const certain = new Set(consumers.map(({ workload }) => formatWorkload(workload)));
@@ -69,6 +75,7 @@ export async function predictRecipients(
   const secrets = changes.flatMap(secretLocation);
   return {
     changes,
+    overridable: effects.flatMap(({ reader, mayBeOverridden }) => (mayBeOverridden ? reader : [])),
     readers: effects.map(({ reader }) => reader),
     unloaded,
     consumers: possible.filter(isCertain),
@@ -87,15 +94,12 @@ export async function predictRecipients(
 }
 
 /**
- * Returns the change to an ExternalSecret's Secret that is certain to happen, if any. If the ExternalSecret generates
- * values, any key may change, because a sync regenerates them regardless of what was written. An ExternalSecret that
- * pins a version is treated the same way, so that its workloads are listed and reported as outdated.
+ * Whether the workloads that may use the changed keys are restarted. A sync regenerates values whatever was written.
+ * The workloads of a pinned ExternalSecret are included too, so that they are reported as outdated.
  */
-function certainChange(effect: SecretEffect): readonly SecretChange[] {
-  const { reader } = effect;
-  const isRegenerated = reader.generated?.some(({ by }) => by !== 'hidden-template') === true;
-  if (effect.state === 'pinned' || isRegenerated) return [{ reader, keys: undefined }];
-  return effect.state === 'changed' ? [{ reader, keys: effect.keys }] : [];
+function needsRestarts(effect: SecretEffect): boolean {
+  const isRegenerated = effect.reader.generated?.some(({ by }) => by !== 'hidden-template') === true;
+  return effect.state !== 'unknown' || templateDoubts.has(effect.doubt.code) || isRegenerated;
 }
 
 function isRecipient({ state }: SecretEffect): boolean {

@@ -56,6 +56,7 @@ import {
 import { planLeakedVersions } from '../../leaks/finish.ts';
 import { withClientsHeld } from '../../login-checks/clients.ts';
 import { planLoginChecks } from '../../login-checks/plan.ts';
+import type { OldValueRisk } from '../../overrides/other-stores.ts';
 import type { VersionState } from '../../write/state.ts';
 
 export interface VersionRequest
@@ -106,7 +107,7 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
   const { issuers, waiting, rereads } = request;
   const recipients = await recipientsOfKeys(
     context,
-    { path, keys: affected, tree, rereads },
+    { path, keys: affected, tree, rereads, risk: riskOf(request) },
     request.isRestore,
   );
   const rules = {
@@ -242,6 +243,11 @@ function planForKeys(
     ...(created.length === 0 && { createsNoKey: true }),
     ...(finishesLeak === true && planLeakedVersions(context, [{ path, metadata, written: keys }])),
   };
+}
+
+function riskOf({ isLeak, location }: VersionRequest): OldValueRisk | undefined {
+  if (isLeak) return 'leak';
+  return location === 'external' ? 'revocation' : undefined;
 }
 
 function restartFields(mode: RestartMode): Pick<VersionState, 'skipsRestart'> {

@@ -3,24 +3,28 @@
 import { surveyApps } from '../../../changes/apps/survey.ts';
 import { findUnmet, type UnmetReference } from '../../../changes/apps/unmet.ts';
 import { readersUsedBy } from '../../../changes/checks/restarts.ts';
+import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
 import { formatWorkload } from '../../../changes/delivery/state.ts';
-import { mayHideEmptiedLine } from '../../../changes/references/compare.ts';
 import { findUnreached, missingKeyReason } from '../../../changes/references/holders.ts';
-import { readKeyNames } from '../../../changes/references/key-names.ts';
+import { readKeysAfter } from '../../../changes/references/key-names.ts';
 import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
-import { fallBackTo } from '../../../core/async/interruption.ts';
 import type { KeysAt } from '../../../core/ports/secret-sync.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
+import type { GatedChange } from '../../../engine/gate.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import type { Guard, GuardContext, InspectedChange } from '../guard.ts';
+import type { GuardFinding } from '../guard.ts';
 
-export const missingKey: Guard = async (change, context) => {
+type Change = Pick<GatedChange, 'writes' | 'syncs' | 'restarts'>;
+
+type Context = Omit<PlanContext, 'secrets' | 'settings'>;
+
+export async function missingKey(change: Change, context: Context): Promise<readonly GuardFinding[]> {
   const unreached = change.writes
     .filter(({ isDone, how }) => !isDone && how !== 'restore')
     .map(({ path, generated, entered }) =>
-      findUnreached(context, { path, keys: [...generated, ...entered] }),
+      findUnreached(context, { path, keys: [...generated, ...entered] }, change.syncs),
     );
-  const [unmet, ...ofWrites] = await Promise.all([findUnmetAfter(change, context), ...unreached]);
+  const [ofRestarts, ...ofWrites] = await Promise.all([findUnmetAfter(change, context), ...unreached]);
   const found = [
     ...ofWrites
       .flatMap(({ missing }) => missing)
@@ -30,11 +34,11 @@ export const missingKey: Guard = async (change, context) => {
         keys: missing.keys,
         reason: missingKeyReason(missing),
       })),
-    ...unmet,
-  ].map(({ workload, secret, keys, reason }) => {
+    ...ofRestarts.unmet,
+  ].map(({ workload, secret, keys, reason }): GuardFinding => {
     const name = formatWorkload(workload);
     return {
-      code: 'key-not-delivered' as const,
+      code: 'key-not-delivered',
       subject: `${name} ${keys.join() || secret}`,
       names: [
         context.permissions.allows(context.actor, 'read', { namespace: workload.namespace })
@@ -43,38 +47,40 @@ export const missingKey: Guard = async (change, context) => {
       ],
     };
   });
-  return uniqueBy(found, ({ subject }) => subject);
-};
+  const { problem } = ofRestarts;
+  return [
+    ...uniqueBy(found, ({ subject }) => subject),
+    ...(problem === undefined ? [] : [{ code: 'keys-unchecked', subject: '', names: [problem] } as const]),
+  ];
+}
 
 /** Finds the references of the restarted workloads that stay unmet once the change is written and synced. */
 async function findUnmetAfter(
-  { writes, restarts }: InspectedChange,
-  context: GuardContext,
-): Promise<readonly UnmetReference[]> {
+  { writes, restarts }: Change,
+  context: Context,
+): Promise<{ readonly unmet: readonly UnmetReference[]; readonly problem: string | undefined }> {
   const restarted = new Set(restarts.map(formatWorkload));
   const secrets = readersUsedBy(context, restarts);
   const survey = await surveyApps(context, { secrets, includes: () => false }, 'unready');
-  const pending = writes.filter(({ isDone }) => !isDone);
   // Nobody knows yet which keys an undo or a copy will leave.
-  const unknown = pending.filter(({ how, copies }) => how === 'restore' || copies).map(({ path }) => path);
-  const after = (before: KeysAt): readonly UnmetReference[] => {
-    const keysAt: KeysAt = (path) => {
-      const keys = unknown.includes(path) ? undefined : before(path);
-      const own = pending.filter((each) => each.path === path);
-      return keys && [...keys, ...own.flatMap(({ generated, entered }) => [...generated, ...entered])];
-    };
-    return findUnmet(context, survey, keysAt)
+  const pending = writes
+    .filter(({ isDone }) => !isDone)
+    .map(({ path, how, copies, generated, entered }) => ({
+      path,
+      keys: how === 'restore' || copies ? undefined : [...generated, ...entered],
+    }));
+  const unknown = pending.flatMap(({ path, keys }) => (keys === undefined ? path : []));
+  const find = (keysAt: KeysAt): readonly UnmetReference[] =>
+    findUnmet(context, survey, keysAt)
       .filter(({ workload, reason }) => restarted.has(formatWorkload(workload)) && !onlyNeedsSync(reason))
       .filter(
         ({ isStuck, readers }) =>
           !isStuck || !readers.flatMap(pathsOf).some((each) => unknown.includes(each)),
       );
-  };
-  // Vault is only asked if its key names can change the answer.
-  const readers = [...after(() => []).flatMap((each) => each.readers), ...secrets.filter(mayHideEmptiedLine)];
-  if (readers.length === 0) return after(() => undefined);
-  const { vault, call } = context;
-  return after(await readKeyNames(vault, readers, call).catch(fallBackTo(() => undefined, call)));
+  const { keysAt, problem } = await readKeysAfter(context, pending, secrets, (each) =>
+    find(each).flatMap(({ readers }) => readers),
+  );
+  return { unmet: find(keysAt), problem };
 }
 
 function onlyNeedsSync(reason: UnmetReference['reason']): boolean {

@@ -23,12 +23,14 @@ import {
   writtenTime,
 } from '../../../core/ports/vault.ts';
 import { collectNotes } from '../../../core/request-notes.ts';
+import { changeOf } from '../../../engine/operation.ts';
 import { isRotatedSince } from '../../../keys/metadata/dates.ts';
 import type { Refusal } from '../../../keys/refusals/refusal.ts';
 import { assertNoRefusal, RefusalError } from '../../../keys/refusals/refusal-error.ts';
 import { issuerEntriesAt, type WorkerPort } from '../../../keys/selection/issuer-entries.ts';
 import { pathStateOf } from '../../../keys/state/path.ts';
 import { keyStatesOf, setupOf } from '../../../keys/state/read.ts';
+import { missingKey } from '../../gate/guards/missing-key.ts';
 import type { BatchResult, RotationRequest } from '../kinds/definition.ts';
 import { batchKindFor } from '../kinds/kinds.ts';
 import type { PlannedRotation } from './running.ts';
@@ -154,6 +156,14 @@ export async function planScheduledItem(
     throw new RefusalError({ code: 'restart-held', target }, `rotating ${target}`);
   if (planned.state.consumers.some(isStuckServer))
     throw new RefusalError({ code: 'server-not-restartable', target }, `rotating ${target}`);
+  const [lacking] = (await missingKey(changeOf(planned.kind.operation, planned.state), context)).filter(
+    ({ code }) => code === 'key-not-delivered',
+  );
+  if (lacking !== undefined)
+    throw new RefusalError(
+      { code: 'workload-lacks-key', target, problems: lacking.names },
+      `rotating ${target}`,
+    );
   const problems = notes.list().find(({ code }) => code === 'undeliverable')?.names;
   assertNoRefusal([problems && { code: 'undeliverable', target, problems }], `rotating ${target}`);
   return planned;

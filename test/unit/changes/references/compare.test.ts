@@ -284,7 +284,7 @@ test.each([
   ['APP_OLD', 'USED', 0],
 ])('with the empty line %s, a change to %s has %i unreached workloads', async (line, key, count) => {
   const { ports } = openApp(byName({ ...used, [line]: '' }), wholeSecret);
-  const holders = await findUnreachedHolders(ports, { path: 'app/app', keys: [key] });
+  const holders = await findUnreachedHolders(ports, { path: 'app/app', keys: [key] }, []);
   expect(holders.map(({ reason }) => [reason.cause, reason.keys])).toEqual(
     Array.from({ length: count }, () => ['emptied', [line]]),
   );
@@ -300,7 +300,18 @@ test.each<[string, object, string, number, number]>([
   ['a key of an ExternalSecret that doesn’t read the value', { data: [entry('USED')] }, 'NEW', 1, 0],
 ])('whether a change misses a workload that mounts %s', async (_, spec, subPath, ready, count) => {
   const { ports } = openApp(spec, mounting({ subPath }), 'Deployment', {}, ready);
-  expect(await findUnreachedHolders(ports, { path: 'app/app', keys: ['OLD'] })).toHaveLength(count);
+  expect(await findUnreachedHolders(ports, { path: 'app/app', keys: ['OLD'] }, [])).toHaveLength(count);
+});
+
+test('any missing key counts if the write changes the Secret', async () => {
+  const { ports } = openApp(extract(), variables('OLD', 'NEW'));
+  const readers = ports.secretSync
+    .readersOf('app/app')
+    .map((each) => ({ ...each, ready: { status: 'True' } }));
+  const synced = { ...ports, secretSync: { ...ports.secretSync, readersOf: () => readers } };
+  const holders = await findUnreachedHolders(synced, { path: 'app/app', keys: ['OLD'] }, [name]);
+  expect(holders).toMatchObject([{ reason: { keys: ['NEW'] } }]);
+  expect(await findUnreachedHolders(synced, { path: 'app/app', keys: ['NEW'] }, [name])).toEqual([]);
 });
 
 const silence = new ChatelaineError({
@@ -323,7 +334,7 @@ test.each([
     vault: { mount: 'kv', versionKeys },
     call: { signal: new AbortController().signal },
   };
-  const holders = await findUnreachedHolders(ports, { path: 'app/app', keys: ['TOKEN'] });
+  const holders = await findUnreachedHolders(ports, { path: 'app/app', keys: ['TOKEN'] }, []);
   expect(holders).toMatchObject(codes.map((code) => ({ reason: { code } })));
 });
 

@@ -28,16 +28,37 @@ test('a finding names nothing that the requester may not see', async () => {
   expect(text).not.toContain('ledger');
 });
 
-test('an automatic undo isn’t held up by a key that is removed meanwhile', async () => {
-  const world = await openWorld({ ...routes.rotate, worker: 'plain' });
-  rejectNewValues(world.harness, app, world.key);
-  const { onRollOut } = world.cluster;
-  world.cluster.onRollOut = (name) => {
-    if (!world.vault.store.entry('media/second')) situations.removedKey(world);
-    onRollOut(name);
-  };
-  await world.ask(await world.line());
-  expect(world.vault.store.entry(app).current).toBe(9);
+test.each(['removedKey', 'missingKey'])(
+  'an automatic undo isn’t held up by a new finding: %s',
+  async (situation) => {
+    const world = await openWorld({ ...routes.rotate, worker: 'plain' });
+    rejectNewValues(world.harness, app, world.key);
+    const { onRollOut } = world.cluster;
+    world.cluster.onRollOut = (name) => {
+      if (!world.vault.store.entry('media/second')) situations[situation](world);
+      onRollOut(name);
+    };
+    await world.ask(await world.line());
+    expect([world.vault.store.entry(app).current, world.cluster.restarted]).toEqual([9, [app, app]]);
+  },
+);
+
+test('the schedule skips a key whose workload lacks another, before it writes', async () => {
+  const world = await openWorld(routes.schedule);
+  situations.missingKey(world);
+  const before = world.effects();
+  await world.night();
+  expect(world.effects()).toBe(before);
+  expect(JSON.stringify(world.harness.messages)).toContain('needs “DROPPED” from Secret');
+});
+
+test('a restart asks if Vault doesn’t say whether it has a key that the workload needs', async () => {
+  const world = await openWorld(routes.sync);
+  situations.missingKey(world);
+  vi.spyOn(world.vault, 'versionKeys').mockRejectedValue(fault('vault-unreachable'));
+  const card = await inSlack(world.harness, await world.line());
+  expect(flatText(card)).toContain('couldn’t check whether the workloads get every key');
+  expect(world.cluster.restarted).toEqual([]);
 });
 
 describe('a journal from a release without the gate', () => {

@@ -95,6 +95,7 @@ test.each<[string, object, object]>([
     '{{ $c := dict }}{{ if mustMergeOverwrite $c (dict "a" .token) }}{{ end }}{{ toJson $c }}',
     '{{ $c := dict "a" .other }}{{ $_ := (future $c .token) }}{{ toJson $c }}',
     '[[ .token ]]',
+    `[[ printf "${'%s'.padEnd(100, 'x')}"\n  .token ]]`,
     '${ .token | quote }',
     '<? .token ?>',
     '$$ .token $$',
@@ -110,6 +111,15 @@ test.each<[string, object, object]>([
     templated({ templateFrom: [{ literal: 'A: |\n  x\n# [[ .token ]]' }] }),
     { state: 'unknown' },
   ],
+  ...[
+    'no_proxy: [.svc, .cluster.local]',
+    'title: "[{{ "{{" }} .Status {{ "}}" }}]"',
+    'source .env > out',
+  ].map((text): [string, object, object] => [
+    `the text ${text}`,
+    templated({ data: { A: `a: {{ .token }}\n${text}`, B: `b: {{ .other }}\n${text}` } }),
+    changed('A'),
+  ]),
   [
     'punctuation that is no action',
     templated({
@@ -160,4 +170,23 @@ test.each([
   const call = { signal: new AbortController().signal, requestId: 'r-1' };
   const effects = await predictEffects(index, { ...write, keys: [KeyName.parse(key)] }, vault, call);
   expect(effects).toMatchObject([{ state }]);
+});
+
+const otherStore = {
+  ...extract('login'),
+  sourceRef: { storeRef: { kind: 'ClusterSecretStore', name: 'databases' } },
+};
+
+test.each([
+  ['after the path', from(extract('common'), otherStore), true],
+  ['before the path', from(otherStore, extract('common')), undefined],
+  [
+    'before a `data` entry',
+    { ...from(extract('common'), otherStore), data: [entry('app/common', 'token')] },
+    undefined,
+  ],
+])('a second store %s leaves the change known', async (_where, spec, mayBeOverridden) => {
+  const [effect] = await predictEffects(indexWith(spec), write, vault, {});
+  expect(effect).toMatchObject(changed('token'));
+  expect(effect.mayBeOverridden).toBe(mayBeOverridden);
 });

@@ -1,0 +1,50 @@
+/** A second store may override the key, so a verified restart says nothing about the value. */
+
+import { expect, test } from 'vitest';
+import { openHarness, shownText } from '../../support/harness.ts';
+
+const app = 'media/jellyfin';
+
+function openWithSecondStore() {
+  const harness = openHarness();
+  const { cluster } = harness;
+  const predict = cluster.predictEffects.bind(cluster);
+  cluster.predictEffects = async (write) =>
+    (await predict(write)).map((each) => ({ ...each, mayBeOverridden: true }));
+  return harness;
+}
+
+test('a rotation restarts the app, says what it can’t show, and leaves no item', async () => {
+  const harness = openWithSecondStore();
+  const card = await harness.ask(`secret rotate ${app}`);
+  expect([card.state, harness.cluster.restarted]).toEqual(['success', [app]]);
+  expect(shownText(card)).toContain('may supply the same key');
+  expect(shownText(await harness.ask('secret todo media'))).not.toContain(app);
+});
+
+test('only a person closes a leak, and deletes its versions', async () => {
+  const harness = openWithSecondStore();
+  const todo = async () => shownText(await harness.ask('secret todo media'));
+  const isReadable = async () =>
+    (await harness.vault.metadata(app)).versions.some(
+      ({ version, state }) => version === 7 && state === 'live',
+    );
+  expect((await harness.ask(`secret leaked ${app} --confirm`)).state).not.toBe('success');
+  expect((await harness.ask(`secret sync ${app}`)).state).toBe('warning');
+  expect(await todo()).toContain('leaked');
+
+  await harness.ask(`secret dismiss ${app} --kind leaked --reason checked`);
+  expect((await harness.ask(`secret sync ${app}`)).state).toBe('success');
+  expect(await isReadable()).toBe(true);
+  expect(await todo()).toContain('--delete-leaked');
+
+  const card = await harness.ask(`secret sync ${app} --delete-leaked`);
+  expect(await isReadable(), shownText(card)).toBe(false);
+});
+
+test('nobody is advised to revoke a vendor’s old value', async () => {
+  const harness = openWithSecondStore();
+  await harness.ask(`secret policy ${app} api-key --location external`);
+  const card = await harness.ask(`secret set ${app} api-key --dry-run`);
+  expect(shownText(card)).toContain('Don’t revoke the old value');
+});

@@ -5,17 +5,26 @@ import { judge } from './judge/judge.ts';
 import { summarize } from './report.ts';
 import type { Story } from './run/play.ts';
 
-/** Larger runs found faults in these. */
+/** Larger runs, or users, found faults in these. */
 const found = [
   'radarr (template: own names, policy: deletion policy, workload: CronJob, mistake: path typo)',
   'lidarr (restarts: by Reloader, action: write in Vault); sonarr (reads: find, takes: envFrom)',
   'wiki (reads: several paths, mistake: other namespace); paperless (reads: several paths)',
+  'wiki (reads: several paths, action: leaked); grafana (mistake: store name)',
+  'wiki (reads: extract, template: file with brackets, action: rotate); grafana (template: set, action: rotate)',
+  'wiki (reads: several paths, template: templateFrom, action: rotate)',
+  'wiki (reads: second store, action: rotate); grafana (reads: second store, action: leaked)',
+  'wiki (template: renamed, mistake: renamed key, timing: after, action: leaked, key: WEBHOOK_SECRET)',
+  'wiki (reads: extract, mistake: new key, timing: after, action: rotate)',
+  'wiki (action: rotate, event: added pod exits once); grafana (reads: extract, takes: subPath, mistake: kv put)',
 ].map((line, at) => ({ namespace: namespaceOf(1000 + at), apps: line.split(';').map(parseApp) }));
 
-test('the views agree with the pods and with each other, for a fixed sample of generated apps', async () => {
+test('every rule holds for a fixed sample of generated apps', async () => {
   const stories: Story[] = [];
-  const failures = await judge([...generateHomelabs(1, 100), ...found], ['A', 'B'], (more) =>
-    stories.push(...more),
+  const failures = await judge(
+    [...generateHomelabs(1, 90), ...found],
+    ['A', 'B', 'C', 'D', 'E', 'F'],
+    (more) => stories.push(...more),
   );
   expect(failures.map(summarize)).toEqual([]);
   // A bot that posted no alerts would pass rule A.

@@ -26,9 +26,8 @@ function hasUnnamedKeys({ policy, reads, template }: App): boolean {
   return policy === 'Merge' || policy === 'Orphan' || (passesKeysOn && reads === 'second store');
 }
 
-/** A template that uses no value at all is clear, unless its brackets may be other delimiters. */
+/** A template that uses no value at all is clear. */
 function hasUnclearGap({ mistake, reads, template }: App): boolean {
-  if (template === 'file with brackets' || template === 'file with braces') return true;
   return mistake !== 'consumed template' && (reads !== 'data' || template === 'url');
 }
 
@@ -52,8 +51,7 @@ export const blindSpots: readonly BlindSpot[] = [
       lack?.isStuck !== true && (app.reads === 'find' || (lack?.key !== undefined && hasUnnamedKeys(app))),
   },
   {
-    sentence:
-      'A consumed template line whose key is extracted, or that is inside a URL or a file with brackets',
+    sentence: 'A consumed template line whose key is extracted, or that is inside a URL',
     hides: ({ omitted, app }) => omitted !== undefined && hasUnclearGap(app),
   },
   {

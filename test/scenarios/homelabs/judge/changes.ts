@@ -5,7 +5,7 @@ import type { Message } from '../run/chat.ts';
 import type { Story } from '../run/play.ts';
 import { canKnow } from './blind-spots.ts';
 import { isAlarming, linesAbout, linesOf, namesSecret } from './text.ts';
-import { isHealthy } from './views.ts';
+import { isDormant, isHealthy } from './views.ts';
 
 function found(faults: Readonly<Record<string, boolean>>): readonly string[] {
   return Object.keys(faults).filter((fault) => faults[fault]);
@@ -53,6 +53,9 @@ export function ruleD({ app, first, last, action, ending }: Story): readonly str
   if (!canKnow({ app, truth: first.truth })) return [];
   const { questions, result } = action;
   const isGreen = result.state === 'success';
+  // The other store may have the leaked value, so a person closes that leak.
+  if (app.action === 'leaked' && app.reads === 'second store')
+    return found({ 'a leak is closed, although another store may override its key': isGreen });
   return found({
     [`${app.action} isn't green`]: !isGreen,
     [`${app.action} asks about the manifests`]: questions.some(isAlarming),
@@ -81,9 +84,13 @@ export function ruleE({ app, first, last, action, ending }: Story): readonly str
     ),
     [`${app.action} is green, and a pod couldn't start`]: hadValue && truth.lacks.length > 0,
     [`${app.action} is green, and the value doesn't arrive`]:
-      truth.undelivered.includes(app.key) && canKnow({ app, truth, omitted: app.key }),
+      first.truth.isServing &&
+      !isDormant(app) &&
+      truth.undelivered.includes(app.key) &&
+      canKnow({ app, truth, omitted: app.key }),
     'the app is down, and its result stays green without a word':
       app.newValue === 'bad' &&
+      first.truth.isServing &&
       last?.truth.isServing === false &&
       ending.every(({ state }) => state === 'success') &&
       ending.length === 1,

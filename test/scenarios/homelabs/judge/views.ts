@@ -10,7 +10,7 @@ import type { Truth } from './truth.ts';
 /** A workload that starts no pods may name a key that its Secret lacks. */
 const dormantMistakes = new Set(['new key', 'renamed key']);
 
-function isDormant({ workload }: App): boolean {
+export function isDormant({ workload }: App): boolean {
   return workload === 'suspended CronJob' || workload === 'no replicas';
 }
 

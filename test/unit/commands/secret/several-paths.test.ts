@@ -50,7 +50,7 @@ describe('an ExternalSecret that reads two paths', () => {
   });
 
   test.each<[string, Partial<SyncedSecret>]>([
-    ['keys may be rewritten', { isPlain: undefined }],
+    ['keys may be rewritten', { isPlain: undefined, rewritesKeys: true }],
     ['a version is pinned', { reads: [extract(own), { ...extract(shared), version: '1' }] }],
     [
       'both values are delivered',

@@ -10,7 +10,7 @@ import type { OtherHolder } from '../delivery/state.ts';
 import { readMetadataIfAny } from '../reading/reading.ts';
 import type { ReadingContext } from '../reading/servers.ts';
 
-/** What a delivery would do to the old value, which only a person may decide if the app may still use it. */
+/** An action on the old value that needs manual confirmation while the app may still use it. */
 export type OldValueRisk = NonNullable<Extract<Reason, { code: 'other-store-may-override' }>['risk']>;
 
 /**

@@ -136,7 +136,7 @@ export function whenToSync(state: DeliveryState, isFrozen: boolean): string {
   if (!hasFailure(state) && state.others?.some(({ kind }) => kind === clusterKind) === true)
     return 'When every cluster is available, run ';
   if (isHeldByBudget(state))
-    return 'The other workloads under its PodDisruptionBudget weren’t restarted, because they may fail too. To go on with them, run ';
+    return 'The other workloads under its PodDisruptionBudget weren’t restarted, because they may fail too. To restart them, run ';
   const open = state.consumers.filter(({ by, state: progress }) => by !== 'nobody' && progress !== 'ready');
   const [code, another] = new Set(open.map(({ reason }) => reason?.code ?? 'unknown'));
   const wait = another === undefined ? waits[code ?? 'unknown'] : undefined;

@@ -122,7 +122,9 @@ test.each([
   expect(results).toMatchObject([{ state: 'failed' }, { state: 'skipped' }]);
   // The undo needs a crash without an excuse, and mustn't wait.
   expect([results[0].reason.problem.excuse, now < 5_000]).toEqual([undefined, true]);
-  expect(whenToSync({ readers: [], databaseUsers: [], consumers: results }, false)).toContain('To go on');
+  expect(whenToSync({ readers: [], databaseUsers: [], consumers: results }, false)).toContain(
+    'To restart them',
+  );
 });
 
 test.each([

@@ -29,13 +29,11 @@ export interface Asking {
 
 /** Sends a command and resolves with the final state of the reply. */
 export async function ask(world: WithSlack, line: string, asking: Asking = {}): Promise<Answered> {
-  const next = nextCard(world, asking);
-  const { slack } = world;
-  const seen = await slack.say({
-    user: asking.as ?? admin,
-    channel: asking.channel ?? channels.platform,
-    text: line,
-  });
+  const { as = admin, channel = channels.platform } = asking;
+  // An alert may appear in another channel while the command runs.
+  const others = Object.values(channels).filter((each) => each !== channel);
+  const next = nextCard(world, asking, others);
+  const seen = await world.slack.say({ user: as, channel, text: line });
   if (seen.kind !== 'acknowledged') throw new Error(`${line}: ${seen.kind}`);
   return next(line);
 }
@@ -90,7 +88,11 @@ export function formText(world: WithSlack, view: OpenView): string {
 }
 
 /** Starts watching for a reply, ignoring the messages that already exist. */
-export function nextCard(world: WithSlack, asking: Asking = {}): (what: string) => Promise<Answered> {
+export function nextCard(
+  world: WithSlack,
+  asking: Asking = {},
+  ignoredChannels: readonly string[] = [],
+): (what: string) => Promise<Answered> {
   const { as = admin, about = '', deadlineMs = 45_000 } = asking;
   const before = new Set(cardsOf(world, as).map(({ ts }) => ts));
   const names = namesOf(world.slack);
@@ -105,6 +107,7 @@ export function nextCard(world: WithSlack, asking: Asking = {}): (what: string) 
     text.includes('isn’t ready');
   const isAnswer = (entry: Entry): boolean =>
     !before.has(entry.ts) &&
+    !ignoredChannels.includes(entry.channel) &&
     !isNotification(entry) &&
     !isEarlyWarning(entry) &&
     stateOf(entry.text) !== 'working' &&

@@ -15,6 +15,7 @@ import { keyPairKinds } from '../../../src/keys/values/key-pairs.ts';
 import { loadConfiguration } from '../../../src/setup/config/load.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
 import { timeoutSignal } from '../../support/fast-clock.ts';
+import { fetchOnce } from '../../support/fetch-once.ts';
 import { waitFor } from '../../support/until.ts';
 import { type App, withApps } from './apps.ts';
 import { ask, askForForm } from './ask.ts';
@@ -252,16 +253,16 @@ async function bringByPage(name: string, before: number): Promise<void> {
       /^vault(?:-\d)? body (?:PATCH|POST) \/v1\/kv\/data\//.test(at);
     typed.push({ name: `typed with ${name}`, value, mayBeAt });
     tokens.add(link.slice(-43));
-    await keepPage(await fetch(link));
+    await keepPage(await fetchOnce(link));
     for (let times = 0; times < 2; times += 1) {
       const body = new FormData();
       body.set('lines-0', `${value}\n`);
       if (times > 0) body.set('end-0', 'remove');
-      await keepPage(await fetch(link, { method: 'POST', body }));
+      await keepPage(await fetchOnce(link, { method: 'POST', body }));
     }
     const again = new FormData();
     again.set('line-0', value);
-    await keepPage(await fetch(link, { method: 'POST', body: again }));
+    await keepPage(await fetchOnce(link, { method: 'POST', body: again }));
   }
 }
 

@@ -8,6 +8,7 @@ import { vaultFaultCauses } from '../../../src/core/ports/vault-health.ts';
 import { workKinds } from '../../../src/workflows/todo/kinds.ts';
 import { type BotWorld, startBotWorld, startReplicaOf } from '../../support/bot-world.ts';
 import { fastClock } from '../../support/fast-clock.ts';
+import { fetchOnce } from '../../support/fetch-once.ts';
 import { parseMetrics, type Sample } from '../../support/parse-metrics.ts';
 import { waitFor } from '../../support/until.ts';
 import { ask } from './ask.ts';
@@ -45,7 +46,7 @@ beforeAll(async () => {
 afterAll(() => world.close());
 
 async function scrape(from = port): Promise<string> {
-  const response = await fetch(`http://127.0.0.1:${from}/metrics`);
+  const response = await fetchOnce(`http://127.0.0.1:${from}/metrics`);
   expect(response.status).toBe(200);
   expect(response.headers.get('content-type')).toBe('text/plain; version=0.0.4; charset=utf-8');
   return response.text();

@@ -4,6 +4,7 @@ import { channels, people } from '../../../playground/slack/seed.ts';
 import { switchesOf } from '../../../playground/stand-in-switches.ts';
 import { namesOf, showEntry } from '../../../playground/text-client.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
+import { fetchOnce } from '../../support/fetch-once.ts';
 import { ask, buttonsOf, pressAndSee } from './ask.ts';
 
 /* Turns the playground's switches, and checks that every place that shows health agrees with the alert. */
@@ -36,7 +37,7 @@ const alerts = (): string =>
     .map((entry) => showEntry(entry, namesOf(world.slack)))
     .join('\n');
 
-const metrics = async (): Promise<string> => (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+const metrics = async (): Promise<string> => (await fetchOnce(`http://127.0.0.1:${port}/metrics`)).text();
 
 function home(): string {
   world.slack.openHome(people.admin);

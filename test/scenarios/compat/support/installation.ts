@@ -14,6 +14,7 @@ import type { Entry } from '../../../../playground/slack/shapes.ts';
 import { startWorld, type World } from '../../../../playground/world.ts';
 import { startReplicaOf } from '../../../support/bot-world.ts';
 import { fastClock } from '../../../support/fast-clock.ts';
+import { fetchOnce } from '../../../support/fetch-once.ts';
 import { waitFor } from '../../../support/until.ts';
 import { addDatabaseApps } from './apps.ts';
 import { fillConfiguration, type Ports, reservePorts } from './configuration.ts';
@@ -121,7 +122,7 @@ export class Installation<Servers extends World = World> {
   }
 
   async metrics(): Promise<string> {
-    return (await fetch(this.url('metrics', '/metrics'))).text();
+    return (await fetchOnce(this.url('metrics', '/metrics'))).text();
   }
 
   leases(): readonly KubeObject[] {
@@ -172,12 +173,12 @@ export class Installation<Servers extends World = World> {
 
 /** Submits a value on the one-time page. */
 export async function enterValue(origin: string, link: string, value: string): Promise<void> {
-  const page = await (await fetch(origin + link)).text();
+  const page = await (await fetchOnce(origin + link)).text();
   const field = /<(?:input|textarea)[^>]* name="([^"]+)"/.exec(page)?.[1];
   if (field === undefined) throw new Error('the one-time page has no form');
   const body = new FormData();
   body.set(field, value);
-  await (await fetch(origin + link, { method: 'POST', headers: { origin }, body })).text();
+  await (await fetchOnce(origin + link, { method: 'POST', headers: { origin }, body })).text();
 }
 
 export function eventually(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {

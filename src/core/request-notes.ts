@@ -224,7 +224,7 @@ export function describeRequestNote(code: NoteCode, names: Names): string {
   return wording[code](names);
 }
 
-/** Leaves out a note that the card has already, as one of the gate's questions. */
+/** Leaves out a note that the card has already, as one of the gate's questions or in its result. */
 export function withRequestNotes(card: Card, notes: readonly StoredNote[] = []): Card {
   const { lines = [] } = card;
   const added = notes
@@ -234,6 +234,6 @@ export function withRequestNotes(card: Card, notes: readonly StoredNote[] = []):
         (card.state === 'success' && afterSuccess[code]?.(names)) ||
         describeRequestNote(code as NoteCode, names),
     )
-    .filter((line) => !lines.includes(line));
+    .filter((line) => !lines.some((each) => each.includes(line)));
   return added.length === 0 ? card : { ...card, lines: [...lines, ...added] };
 }

@@ -1,6 +1,6 @@
 /** Deletes the leaked versions of a rotated secret that are no longer needed. */
 
-import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
+import { fallBackTo, isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import { capitalise, sentence } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import { namespaceOf, type VaultPath } from '../../core/names/names.ts';
@@ -41,11 +41,7 @@ export async function findRetention(
   const { vault, cluster, secretSync, workloads, call } = context;
   const { path } = rotation;
   const keys = await listKeysByVersion(context, path);
-  const { rotated } = rotation;
-  const effects =
-    rotated.length === 0 ? [] : await secretSync.predictEffects({ path, keys: rotated }, vault, call);
-  // Another store may have a copy of the old value.
-  const overriding = effects.flatMap((each) => (each.state === 'overridden' && each.by ? each.reader : []));
+  const overriding = await findOverriding(context, rotation);
   // Listing the keys is slow, at one request per version. Read everything else afterwards, so
   // that it is current when deciding what to delete.
   const others = await findOtherHoldersOfPath(context, path);
@@ -91,6 +87,21 @@ export async function findRetention(
       .filter(({ key, leaks }) => rotation.rotated.includes(key) && leaks.some(({ doubt }) => doubt))
       .map(({ key }) => key),
   };
+}
+
+async function findOverriding(
+  { secretSync, vault, call }: PlanContext,
+  { path, rotated }: Pick<RetentionFacts, 'path' | 'rotated'>,
+): Promise<NonNullable<RetentionFacts['overriding']>> {
+  if (rotated.length === 0) return [];
+  const found = [];
+  for (const effect of await secretSync.predictEffects({ path, keys: rotated }, vault, call)) {
+    // Another store may have a copy of the old value.
+    if (effect.state !== 'overridden' || effect.by === undefined) continue;
+    const metadata = await vault.metadata(effect.by, call).catch(fallBackTo(undefined, call));
+    found.push({ ...effect.reader, by: metadata?.versions.at(-1) });
+  }
+  return found;
 }
 
 export type DeletionContext = Pick<StepContext<never>, 'vault' | 'call' | 'gateFor'>;

@@ -32,8 +32,8 @@ export interface RetentionFacts {
   readonly readers: readonly SyncedSecret[];
   /** The ExternalSecrets that were verified to have the written version. */
   readonly verified: readonly ObjectName[];
-  /** The ExternalSecrets that read the rotated keys, but take them from another path instead. */
-  readonly overriding?: readonly SyncedSecret[];
+  /** The ExternalSecrets that read the rotated keys, but take them from another path, whose newest version is `by`. */
+  readonly overriding?: readonly (ObjectName & { readonly by: SecretVersion | undefined })[];
   /** The workloads of all the path's ExternalSecrets, including those that use only keys that weren't rotated. */
   readonly consumers: readonly ObservedConsumer[];
   /** The workloads that were restarted with the written version, such as `Deployment media/jellyfin`. */
@@ -133,11 +133,16 @@ function reasonOfWorkload(
   const mark = baseRestartMark(consumer.workload);
   const laterWrites = readVersionRecords(metadata).filter((each) => each.version > version);
   const laterMark = laterWrites.find(({ operation }) => operation === mark)?.operation;
-  const writtenAt = writtenTime(metadata.versions.find((each) => each.version === version + 1)) ?? '';
-  const next = { isReadBy: () => true, writtenAt, isWrittenByBot: false, isProven: false, mark: laterMark };
-  return isBehind(consumer, next, 'no') || isBehind(consumer, next, 'unknown')
+  const next = metadata.versions.find((each) => each.version === version + 1);
+  return mayPredate(consumer, next, laterMark)
     ? { code: 'not-restarted', reader: formatObjectName(consumer.reader), workload }
     : undefined;
+}
+
+function mayPredate(consumer: ObservedConsumer, version: SecretVersion | undefined, mark?: string): boolean {
+  const writtenAt = writtenTime(version) ?? '';
+  const value = { isReadBy: () => true, writtenAt, isWrittenByBot: false, isProven: false, mark };
+  return isBehind(consumer, value, 'no') || isBehind(consumer, value, 'unknown');
 }
 
 interface OldVersion {
@@ -195,7 +200,7 @@ function overlaps(one: string, other: string): boolean {
 
 /** Whether the ExternalSecret's Secret may still contain values that exist only in this version. */
 function mayHoldVersion(
-  { verified, overriding = [], rotated, written, metadata }: RetentionFacts,
+  { verified, overriding = [], consumers, rotated, written, metadata }: RetentionFacts,
   secret: SyncedSecret,
   { reads, version }: { readonly reads: readonly SecretRead[]; readonly version: number },
 ): boolean {
@@ -204,7 +209,13 @@ function mayHoldVersion(
   const readsRotatedKey = reads.some(
     ({ property }) => property === undefined || rotated.some((key) => overlaps(property, key)),
   );
-  if (readsRotatedKey && !overriding.some(isSame)) return true;
+  // Threat: the override is newer than the Secret or a pod, which still has the leaked value.
+  const by = overriding.find(isSame)?.by;
+  const isOverridden =
+    by !== undefined &&
+    hasSyncedSince(secret, by) &&
+    !consumers.some((each) => isSame(each.reader) && mayPredate(each, by));
+  if (readsRotatedKey && !isOverridden) return true;
   if (version === written - 1) return false;
   const next = metadata.versions.find((each) => each.version === version + 1);
   return next === undefined || !hasSyncedSince(secret, next);

@@ -5,7 +5,7 @@ import type { SyncedSecret, VaultWrite } from '../../core/ports/secret-sync.ts';
 import { type Reason, withSentence } from '../../core/reasons/reason.ts';
 import { issuerEntriesAt } from '../../keys/selection/issuer-entries.ts';
 import { hasOpenLeak } from '../../keys/state/leaks-in-use.ts';
-import { keyStateOf, setupOf } from '../../keys/state/read.ts';
+import { keyStateOf, keyStatesOf, setupOf } from '../../keys/state/read.ts';
 import type { OtherHolder } from '../delivery/state.ts';
 import { readMetadataIfAny } from '../reading/reading.ts';
 import type { ReadingContext } from '../reading/servers.ts';
@@ -50,7 +50,13 @@ async function findRisk(
     const { isVendor, isIssued } = keyStateOf(setup, metadata, key);
     return isVendor || isIssued || issuerEntriesAt(context, path, [key]).length > 0;
   };
-  return keys?.some(isRevoked) ? 'revocation' : undefined;
+  // Any key may have changed, but a path with nothing left to revoke must be able to turn green.
+  const replaced =
+    keys ??
+    keyStatesOf(setup, metadata)
+      .filter(({ awaitingMarkRevoked, unrevoked }) => awaitingMarkRevoked.length + unrevoked.length > 0)
+      .map(({ key }) => key);
+  return replaced.some(isRevoked) ? 'revocation' : undefined;
 }
 
 export function mayUseOtherStore({ reason }: Pick<OtherHolder, 'reason'>): boolean {

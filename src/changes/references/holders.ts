@@ -36,7 +36,7 @@ export function missingKeyReason({
   };
 }
 
-interface Unreached extends Pick<KeysAfterWrites, 'problem'> {
+interface Unreached extends Pick<KeysAfterWrites, 'error'> {
   readonly missing: readonly MissingReference[];
 }
 
@@ -52,7 +52,7 @@ export async function findUnreached(
   const readers = ports.secretSync.readersOf(write.path);
   const find = (keysAt: KeysAt): readonly MissingReference[] =>
     readers.flatMap((reader) => findMissingReferences(ports, reader, keysAt));
-  const { keysAt, problem } = await readKeysAfter(ports, [{ ...write, keys: written }], readers, (each) =>
+  const { keysAt, error } = await readKeysAfter(ports, [{ ...write, keys: written }], readers, (each) =>
     find(each).map(({ reader }) => reader),
   );
   const names = new Set(changed.map(formatObjectName));
@@ -63,7 +63,7 @@ export async function findUnreached(
     const keys = keysWithOldValue(ports, found, { path: write.path, written, keysAt });
     return keys.length === 0 ? [] : { ...found, keys };
   });
-  return { missing, ...(problem !== undefined && { problem }) };
+  return { missing, error };
 }
 
 function keysWithOldValue(
@@ -97,13 +97,13 @@ export async function findUnreachedHolders(
   write: VaultWrite,
   changed: readonly ObjectName[],
 ): Promise<readonly OtherHolder[]> {
-  const { missing, problem } = await findUnreached(ports, write, changed);
+  const { missing, error } = await findUnreached(ports, write, changed);
   const holders = missing
     .slice(0, maxWorkloads)
     .map(({ workload: { kind, namespace, name }, ...found }) =>
       unverifiableHolder({ kind, namespace, name, reason: missingKeyReason(found) }),
     );
-  return problem === undefined ? holders : [...holders, unlistedKeysHolder(ports.vault, write.path, problem)];
+  return error ? [...holders, unlistedKeysHolder(ports.vault, write.path, error.problem)] : holders;
 }
 
 /** Stands for whatever the path's keys would have shown. */

@@ -3,7 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { type ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { KeysAt, SyncedSecret, VaultWrite } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
@@ -13,12 +13,18 @@ import { mayHideEmptiedLine } from './compare.ts';
 
 const maxConcurrentReads = 8;
 
+interface KeyNames {
+  readonly keysAt: KeysAt;
+  /** Whether Vault's policy hides the keys of a path. Unlike an outage, that may never end. */
+  readonly isDenied: boolean;
+}
+
 /** The keys of a path that the bot may not list are unknown. Throws Vault's other errors. */
 export async function readKeyNames(
   vault: Pick<Vault, 'versionKeys'>,
   readers: readonly SyncedSecret[],
   call: Call,
-): Promise<KeysAt> {
+): Promise<KeyNames> {
   const paths = [...new Set(readers.flatMap(pathsOf))];
   const found = await mapConcurrently(paths, maxConcurrentReads, async (path) => {
     const tree = await existingKeys(vault, path, call).catch((error: unknown) => {
@@ -27,13 +33,15 @@ export async function readKeyNames(
     return [path, tree && [...tree.keys()]] as const;
   });
   const names = new Map(found);
-  return unlessRetained((path) => names.get(path) ?? undefined, readers);
+  return {
+    keysAt: unlessRetained((path) => names.get(path) ?? undefined, readers),
+    isDenied: found.some(([, keys]) => keys === undefined),
+  };
 }
 
-export interface KeysAfterWrites {
-  readonly keysAt: KeysAt;
+export interface KeysAfterWrites extends KeyNames {
   /** Set if more keys may be missing than `keysAt` shows, because Vault didn't answer. */
-  readonly problem?: string;
+  readonly error?: ChatelaineError | undefined;
 }
 
 /**
@@ -57,10 +65,13 @@ export async function readKeysAfter(
         );
   const asked = [...findLacking(after(() => [])), ...readers.filter(mayHideEmptiedLine)];
   try {
-    return { keysAt: after(await readKeyNames(vault, asked, call)) };
+    const { keysAt, isDenied } = await readKeyNames(vault, asked, call);
+    // A denial doesn't matter if the other paths have every key.
+    const worstCase = after((path) => keysAt(path) ?? []);
+    return { keysAt: after(keysAt), isDenied: isDenied && findLacking(worstCase).length > 0 };
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
-    return { keysAt: after(() => undefined), problem: error.problem };
+    return { keysAt: after(() => undefined), isDenied: false, error };
   }
 }
 

@@ -101,8 +101,10 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     state: 'Nothing was changed.',
     next: say`The schedule skips this path until that is possible. To see why it isn’t, run ${suggest('secret uses', { target })}.`,
   }),
-  'workload-lacks-key': ({ target, problems }) => ({
-    problem: `one of its workloads lacks a key. ${problems.slice(0, 3).join(' ').replace(/\.$/, '')}`,
+  'workload-lacks-key': ({ target, holder }) => ({
+    problem: holder
+      ? `${holder.name} lacks a key. ${capitalise(describeReason(holder.reason))}`
+      : 'a workload in another namespace lacks a key',
     next: say`The schedule skips it until that is fixed. To check, run ${suggest('secret status', { target })}.`,
   }),
   'working-version-dropped': ({ target, key, version }) => ({

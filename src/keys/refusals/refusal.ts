@@ -17,6 +17,11 @@ import type { UpdateBlocker } from '../../core/reasons/update-blockers.ts';
 /** Whether the bot generates the new value, or a person enters it. */
 export type WriteAction = 'rotate' | 'set';
 
+export interface LackingWorkload {
+  /** Undefined if the requester may not see its namespace. */
+  readonly holder: { readonly name: string; readonly reason: Reason } | undefined;
+}
+
 /** The secret that the user named, such as `media/jellyfin`. */
 interface OfSecret {
   readonly target: string;
@@ -73,8 +78,7 @@ export interface RefusalParameters {
   /** `problems` are clauses. */
   undeliverable: OfSecret & { readonly problems: readonly string[] };
   'server-not-restartable': OfSecret;
-  /** `problems` are sentences. */
-  'workload-lacks-key': OfSecret & { readonly problems: readonly string[] };
+  'workload-lacks-key': OfSecret & LackingWorkload;
   'working-version-dropped': OfKey & { readonly version: number };
   'encryption-key-dropped': OfKey &
     Pick<SecretMetadata, 'maxVersions'> & { readonly where: string; readonly version: number };

@@ -42,6 +42,22 @@ test('only a person closes a leak, and deletes its versions', async () => {
   expect(await isReadable(), shownText(card)).toBe(false);
 });
 
+test.each([
+  ['awaits revocation', { 'chatelaine-values': 'api-key=1-6|replacedIn:7' }, 'warning'],
+  ['isn’t waiting', {}, 'success'],
+])('a sync of the whole path, while a vendor’s old value %s', async (_what, custom, state) => {
+  const harness = openWithSecondStore();
+  harness.vault.put(app, { 'api-key': 'new' }, { 'chatelaine-locations': 'api-key=external', ...custom });
+  expect((await harness.ask(`secret sync ${app} --restart`)).state).toBe(state);
+});
+
+test('an expiry date makes an unclassified key a vendor’s', async () => {
+  const harness = openWithSecondStore();
+  harness.vault.put(app, { 'api-key': 'old' }, {});
+  const card = await harness.ask(`secret set ${app} api-key --expires 90d --dry-run`);
+  expect(shownText(card)).toContain('Don’t revoke the old value');
+});
+
 test('nobody is advised to revoke a vendor’s old value', async () => {
   const harness = openWithSecondStore();
   await harness.ask(`secret policy ${app} api-key --location external`);

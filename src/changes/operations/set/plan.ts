@@ -33,7 +33,9 @@ import { planVersion, type VersionPlan, type VersionRequest } from '../version/p
 import { planIssuedValues } from './issued-values.ts';
 import type { SetState } from './state.ts';
 
-export interface SetOptions extends DeliveryChoices, Pick<VersionRequest, 'issuers' | 'restores'> {
+export interface SetOptions
+  extends DeliveryChoices,
+    Pick<VersionRequest, 'issuers' | 'restores' | 'expiryOf'> {
   readonly target: string;
   readonly keys: readonly KeyName[];
   readonly reason?: string | undefined;
@@ -43,8 +45,6 @@ export interface SetOptions extends DeliveryChoices, Pick<VersionRequest, 'issue
   readonly chosenPath?: VaultPath | undefined;
   /** The values that the person entered. */
   readonly values?: SecretValues;
-  /** Returns the date on which the new value of a key expires. */
-  readonly expiryOf?: (key: KeyName) => string | undefined;
   /** Whether the person has asked to replace a key that is marked as an encryption key. */
   readonly replaceEncryptionKey?: true | undefined;
   /** Whether the person restores an earlier version of the whole path. */

@@ -70,6 +70,8 @@ export interface VersionRequest
   readonly approved?: readonly KeyName[];
   /** Set if the request may only replace values. */
   readonly refuseMissing?: (keys: readonly KeyName[]) => Refusal;
+  /** Returns the date on which the new value of a key expires. */
+  readonly expiryOf?: (key: KeyName) => string | undefined;
   readonly waiting?: RestartRules['waiting'];
   readonly reason?: string | undefined;
   /** The whole path goes back to an earlier version, so `keys` are its top-level keys, objects included. */
@@ -105,9 +107,10 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
   const activity = `${actionWording[action].activity} ${target}`;
   const { metadata, tree, existing, keys, created, affected } = await planKeys(context, request, activity);
   const { issuers, waiting, rereads } = request;
+  const replaced = keys.filter((key) => existing.includes(key));
   const recipients = await recipientsOfKeys(
     context,
-    { path, keys: affected, tree, rereads, risk: riskOf(request) },
+    { path, keys: affected, tree, rereads, risk: riskOf(request, metadata, replaced) },
     request.isRestore,
   );
   const rules = {
@@ -245,9 +248,15 @@ function planForKeys(
   };
 }
 
-function riskOf({ isLeak, location }: VersionRequest): OldValueRisk | undefined {
+function riskOf(
+  { isLeak, location, expiryOf }: VersionRequest,
+  metadata: PathMetadata,
+  replaced: readonly KeyName[],
+): OldValueRisk | undefined {
   if (isLeak) return 'leak';
-  return location === 'external' ? 'revocation' : undefined;
+  const stored = readLocations(metadata, replaced);
+  const becomesIssued = replaced.some((key) => expiryOf?.(key) !== undefined && !stored.has(key));
+  return location === 'external' || becomesIssued ? 'revocation' : undefined;
 }
 
 function restartFields(mode: RestartMode): Pick<VersionState, 'skipsRestart'> {

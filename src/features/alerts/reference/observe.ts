@@ -159,7 +159,7 @@ function delayOf({ reader, reason }: StuckReference, graceMs: number): number {
 }
 
 function keysOf({ vault }: ReferenceSources, writers: readonly SyncedSecret[], call: Call): Promise<KeysAt> {
-  const reading = readKeyNames(vault, writers, call);
+  const reading = readKeyNames(vault, writers, call).then(({ keysAt }) => keysAt);
   // Otherwise the spec names every key, and the alert needn't wait for Vault.
   const isNeeded = writers.some(
     (each) => each.skipsMissing || each.reads.some(({ how }) => how === 'extract'),

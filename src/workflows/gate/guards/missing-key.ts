@@ -6,19 +6,44 @@ import { readersUsedBy } from '../../../changes/checks/restarts.ts';
 import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
 import { formatWorkload } from '../../../changes/delivery/state.ts';
 import { findUnreached, missingKeyReason } from '../../../changes/references/holders.ts';
-import { readKeysAfter } from '../../../changes/references/key-names.ts';
+import { type KeysAfterWrites, readKeysAfter } from '../../../changes/references/key-names.ts';
 import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
 import type { KeysAt } from '../../../core/ports/secret-sync.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import type { GatedChange } from '../../../engine/gate.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
+import type { LackingWorkload } from '../../../keys/refusals/refusal.ts';
 import type { GuardFinding } from '../guard.ts';
 
 type Change = Pick<GatedChange, 'writes' | 'syncs' | 'restarts'>;
 
 type Context = Omit<PlanContext, 'secrets' | 'settings'>;
 
+interface MissingKeys extends Omit<KeysAfterWrites, 'keysAt'> {
+  readonly missing: readonly (LackingWorkload & Pick<GuardFinding, 'subject'>)[];
+}
+
 export async function missingKey(change: Change, context: Context): Promise<readonly GuardFinding[]> {
+  const { missing, error, isDenied } = await findMissingKeys(change, context);
+  const found = missing.map(
+    ({ subject, holder }): GuardFinding => ({
+      code: 'key-not-delivered',
+      subject,
+      names: [
+        holder
+          ? describeHolder(holder)
+          : 'A workload in another namespace needs a key that its Secret lacks.',
+      ],
+    }),
+  );
+  // Vault's denial would name a path that the requester may not be allowed to see.
+  const problem = isDenied ? 'Vault doesn’t let it list the keys of a path that they read' : error?.problem;
+  return problem === undefined
+    ? found
+    : [...found, { code: 'keys-unchecked', subject: '', names: [problem] }];
+}
+
+export async function findMissingKeys(change: Change, context: Context): Promise<MissingKeys> {
   const unreached = change.writes
     .filter(({ isDone, how }) => !isDone && how !== 'restore')
     .map(({ path, generated, entered }) =>
@@ -35,30 +60,23 @@ export async function missingKey(change: Change, context: Context): Promise<read
         reason: missingKeyReason(missing),
       })),
     ...ofRestarts.unmet,
-  ].map(({ workload, secret, keys, reason }): GuardFinding => {
+  ].map(({ workload, secret, keys, reason }) => {
     const name = formatWorkload(workload);
-    return {
-      code: 'key-not-delivered',
-      subject: `${name} ${keys.join() || secret}`,
-      names: [
-        context.permissions.allows(context.actor, 'read', { namespace: workload.namespace })
-          ? describeHolder({ name, reason })
-          : 'A workload in another namespace needs a key that its Secret lacks.',
-      ],
-    };
+    const isVisible = context.permissions.allows(context.actor, 'read', { namespace: workload.namespace });
+    return { subject: `${name} ${keys.join() || secret}`, holder: isVisible ? { name, reason } : undefined };
   });
-  const { problem } = ofRestarts;
-  return [
-    ...uniqueBy(found, ({ subject }) => subject),
-    ...(problem === undefined ? [] : [{ code: 'keys-unchecked', subject: '', names: [problem] } as const]),
-  ];
+  return {
+    missing: uniqueBy(found, ({ subject }) => subject),
+    error: [ofRestarts, ...ofWrites].find(({ error }) => error)?.error,
+    isDenied: ofRestarts.isDenied,
+  };
 }
 
 /** Finds the references of the restarted workloads that stay unmet once the change is written and synced. */
 async function findUnmetAfter(
   { writes, restarts }: Change,
   context: Context,
-): Promise<{ readonly unmet: readonly UnmetReference[]; readonly problem: string | undefined }> {
+): Promise<KeysAfterWrites & { readonly unmet: readonly UnmetReference[] }> {
   const restarted = new Set(restarts.map(formatWorkload));
   const secrets = readersUsedBy(context, restarts);
   const survey = await surveyApps(context, { secrets, includes: () => false }, 'unready');
@@ -77,10 +95,10 @@ async function findUnmetAfter(
         ({ isStuck, readers }) =>
           !isStuck || !readers.flatMap(pathsOf).some((each) => unknown.includes(each)),
       );
-  const { keysAt, problem } = await readKeysAfter(context, pending, secrets, (each) =>
+  const names = await readKeysAfter(context, pending, secrets, (each) =>
     find(each).flatMap(({ readers }) => readers),
   );
-  return { unmet: find(keysAt), problem };
+  return { ...names, unmet: find(names.keysAt) };
 }
 
 function onlyNeedsSync(reason: UnmetReference['reason']): boolean {

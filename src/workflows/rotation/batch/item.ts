@@ -16,6 +16,7 @@ import { isActiveUserVerified, readActiveUser } from '../../../changes/holders/a
 import { hasRead, type NewestValue, newestPassword } from '../../../changes/holders/newest-value.ts';
 import { isBehind } from '../../../changes/holders/workload-values.ts';
 import { plannedCredential } from '../../../changes/issuers/state.ts';
+import { isVaultOutage } from '../../../core/errors.ts';
 import {
   credentialsPath,
   type SecretMetadata,
@@ -30,7 +31,7 @@ import { assertNoRefusal, RefusalError } from '../../../keys/refusals/refusal-er
 import { issuerEntriesAt, type WorkerPort } from '../../../keys/selection/issuer-entries.ts';
 import { pathStateOf } from '../../../keys/state/path.ts';
 import { keyStatesOf, setupOf } from '../../../keys/state/read.ts';
-import { missingKey } from '../../gate/guards/missing-key.ts';
+import { findMissingKeys } from '../../gate/guards/missing-key.ts';
 import type { BatchResult, RotationRequest } from '../kinds/definition.ts';
 import { batchKindFor } from '../kinds/kinds.ts';
 import type { PlannedRotation } from './running.ts';
@@ -156,16 +157,17 @@ export async function planScheduledItem(
     throw new RefusalError({ code: 'restart-held', target }, `rotating ${target}`);
   if (planned.state.consumers.some(isStuckServer))
     throw new RefusalError({ code: 'server-not-restartable', target }, `rotating ${target}`);
-  const [lacking] = (await missingKey(changeOf(planned.kind.operation, planned.state), context)).filter(
-    ({ code }) => code === 'key-not-delivered',
-  );
+  const { missing, error } = await findMissingKeys(changeOf(planned.kind.operation, planned.state), context);
+  const [lacking] = missing;
   if (lacking !== undefined)
     throw new RefusalError(
-      { code: 'workload-lacks-key', target, problems: lacking.names },
+      { code: 'workload-lacks-key', target, holder: lacking.holder },
       `rotating ${target}`,
     );
   const problems = notes.list().find(({ code }) => code === 'undeliverable')?.names;
   assertNoRefusal([problems && { code: 'undeliverable', target, problems }], `rotating ${target}`);
+  // The gate only warns of a lasting error, which would otherwise stop this key's rotations for good.
+  if (error && isVaultOutage(error)) throw error;
   return planned;
 }
 

@@ -96,6 +96,21 @@ test.each([
   expect(outcome({ readers: [web, other] })).toEqual(expected);
 });
 
+test.each([
+  ['has reached its Secret and its pod', 1, '2030-01-02T13:00:00Z', 'delete'],
+  ['hasn’t synced', 3, undefined, 'not-synced'],
+  ['is newer than its pod', 2, '2030-01-01T12:00:00Z', 'not-synced'],
+])('a reader overrides the rotated key from a path that %s', (_what, day, startedAt, expected) => {
+  const other = reader('shop/web#token');
+  const references = [{ secret: other.targetSecret, readAt: 'container-start' }] as const;
+  const pods = startedAt
+    ? [pod({ containers: [container({ references, runningSince: Date.parse(startedAt) })] })]
+    : [];
+  const consumers = [{ reader: other, workload: workload('shop/other'), pods }];
+  const overriding = [{ ...objectName('shop/other'), by: live(day) }];
+  expect(outcome({ readers: [web, other], consumers, overriding })[1]).toBe(expected);
+});
+
 test('keeps a dropped key that a template may use under a converted name', () => {
   const other = extractWith(['api_key']);
   const keys = new Map([...facts.keys, [1, [['api key']]]]);

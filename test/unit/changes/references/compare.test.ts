@@ -295,6 +295,7 @@ const renamedFile = byName({ 'config.yml': '{{ .OLD }}{{ .USED }}' });
 test.each<[string, object, string, number, number]>([
   ['a file that the template has renamed', renamedFile, 'config.yaml', 1, 1],
   ['that file, without a ready pod', renamedFile, 'config.yaml', 0, 0],
+  ['a file that the template has dropped, with the value', byName(used), 'config.yaml', 1, 1],
   ['another value that the template leaves out', renamedFile, 'USED', 1, 0],
   ['a key that Vault lacks', extract(), 'NEW', 1, 0],
   ['a key of an ExternalSecret that doesn’t read the value', { data: [entry('USED')] }, 'NEW', 1, 0],

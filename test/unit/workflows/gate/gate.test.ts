@@ -52,10 +52,37 @@ test('the schedule skips a key whose workload lacks another, before it writes', 
   expect(JSON.stringify(world.harness.messages)).toContain('needs “DROPPED” from Secret');
 });
 
-test('a restart asks if Vault doesn’t say whether it has a key that the workload needs', async () => {
+test.each([
+  ['vault-unreachable', []],
+  ['vault-denied', [app]],
+])('after %s for another path of the workload, the schedule restarts %j', async (code, restarted) => {
+  const world = await openWorld(routes.schedule);
+  const { cluster, vault } = world;
+  cluster.add(externalSecret('media/extra', ['media/extra']));
+  cluster.run(workload(app, { requiredKeys: ['EXTRA'] }), 'extra');
+  cluster.secretContents = (_reader, keysAt) => ({
+    keys: [],
+    readKeys: [],
+    isComplete: keysAt('media/extra') !== undefined,
+  });
+  const versionKeys = vault.versionKeys.bind(vault);
+  vault.versionKeys = (path, ...rest) =>
+    path === 'media/extra' ? Promise.reject(fault(code)) : versionKeys(path, ...rest);
+  await world.night();
+  expect(cluster.restarted).toEqual(restarted);
+});
+
+test('a script’s result names a missing key once', async () => {
+  const world = await openWorld(routes.rotate);
+  situations.missingKey(world);
+  const { lines } = await world.ask(await world.line());
+  expect(lines.join().match(/DROPPED/g)).toHaveLength(1);
+});
+
+test.each(['vault-unreachable', 'vault-denied'])('a restart asks if %s hides a needed key', async (code) => {
   const world = await openWorld(routes.sync);
   situations.missingKey(world);
-  vi.spyOn(world.vault, 'versionKeys').mockRejectedValue(fault('vault-unreachable'));
+  vi.spyOn(world.vault, 'versionKeys').mockRejectedValue(fault(code));
   const card = await inSlack(world.harness, await world.line());
   expect(flatText(card)).toContain('couldn’t check whether the workloads get every key');
   expect(world.cluster.restarted).toEqual([]);

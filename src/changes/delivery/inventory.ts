@@ -9,6 +9,7 @@ import type { Holder, HolderState, Inventory } from '../verdict/inventory.ts';
 import { isSuccess } from '../verdict/verdict.ts';
 import { loginHolder } from './logins/holders.ts';
 import { isMountOnly } from './other-holders.ts';
+import { wasReplaced } from './pods/blame.ts';
 import {
   type ConsumerProgress,
   type DatabaseUserProgress,
@@ -98,7 +99,7 @@ const keepsOldPods: ReadonlySet<Reason['code'] | undefined> = new Set([
 export function consumerState(consumer: ConsumerProgress): HolderState {
   const { by, state } = consumer;
   if (isFailingConsumer(consumer)) return 'failing';
-  if (by === 'nobody') return stateWithoutRestart(consumer);
+  if (by === 'nobody' && !wasReplaced(consumer)) return stateWithoutRestart(consumer);
   if (state === 'ready') return hasNoPods(consumer) ? 'no-restart-needed' : 'verified';
   const code = isUnfinished(consumer) ? undefined : consumer.reason?.code;
   return keepsOldPods.has(code) ? 'stale' : findings[state].state;

@@ -14,6 +14,14 @@ const workloadDoubts = {
   },
 };
 
+const SharedBudget = z.strictObject({ preventedBy: z.enum(['reloader', 'server']).optional() });
+
+function describeTurns({ preventedBy }: z.infer<typeof SharedBudget>): string {
+  if (preventedBy === undefined) return 'takes turns with the other workloads under its PodDisruptionBudget';
+  const cause = preventedBy === 'server' ? 'the server refuses their old value' : 'Reloader doesn’t wait';
+  return `may be down together with the other workloads under its PodDisruptionBudget, because ${cause}`;
+}
+
 export const workloadReasons = {
   // It needs no restart.
   'reads-on-next-run': { verb: 'reads the new value on its next run' },
@@ -54,18 +62,10 @@ export const workloadReasons = {
   ),
 
   // During a delivery.
-  'single-replica': { it: 'has one replica, so it is unavailable during the restart' },
-  'shares-budget': withParameters(
-    { preventedBy: z.enum(['reloader', 'server']).optional() },
-    ({ preventedBy }) => {
-      if (preventedBy === undefined)
-        return { it: 'takes turns with the other workloads under its PodDisruptionBudget' };
-      const cause = preventedBy === 'server' ? 'the server refuses their old value' : 'Reloader doesn’t wait';
-      return {
-        it: `may be down together with the other workloads under its PodDisruptionBudget, because ${cause}`,
-      };
-    },
-  ),
+  'single-replica': withParameters({ budget: SharedBudget.optional() }, ({ budget }) => ({
+    it: `has one replica, so it is unavailable during the restart${budget ? `, and ${describeTurns(budget)}` : ''}`,
+  })),
+  'shares-budget': withParameters(SharedBudget.shape, (budget) => ({ it: describeTurns(budget) })),
   'secret-unchanged': { verb: 'keeps the previous value because its Secret has not synced the new version' },
   'reloader-idle': { was: 'not restarted by Reloader' },
   'restart-unwatched': withParameters(

@@ -105,7 +105,7 @@ export async function previewDelivery(
         : holdBackUnnamed(context, planReader(reader, reasonToSkip(reader), doubtAbout?.(reader))),
     ),
     databaseUsers,
-    consumers: await withTurnNotes(context, planned, { locksOutOldPods, databaseUsers }),
+    consumers: await withTurnNotes(context, planned, locksOutOldPods === true || databaseUsers.length > 0),
     ...(allOthers.length > 0 && { others: [...allOthers] }),
     ...planClusters(context, isPassword),
     ...(locksOutOldPods && { locksOutOldPods }),

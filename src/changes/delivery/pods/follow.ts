@@ -140,7 +140,7 @@ export class PodFollower {
         }
         if (outcome?.state === 'gone') return { state: 'unfinished', outcome };
         const reason = await this.#listAndCheck((pods) => this.#checkRollout(pods));
-        if (isFinal(reason)) return endedBy(reason);
+        if (isFinal(reason)) return this.#endedBy(reason);
         if (outcome !== undefined) return this.#giveUp(outcome);
         if (await this.#showAndCheckCancellation(reason)) return cancelled;
       }
@@ -160,7 +160,7 @@ export class PodFollower {
     for (let wanted = replicas; ; ) {
       const reason = await this.#listAndCheck((pods) => this.#checkResult(pods, wanted));
       if (reason?.code === 'rolled-out') return this.#finish(reason);
-      if (isFinal(reason)) return endedBy(reason);
+      if (isFinal(reason)) return this.#endedBy(reason);
       if (deadline.signal.aborted) return this.#giveUp(unsettled);
       if (await this.#showAndCheckCancellation(reasonToShow(reason))) return cancelled;
       if (reason === undefined) {
@@ -350,7 +350,7 @@ export class PodFollower {
       outcome.state === 'late' && this.#pods.some((pod) => pod.isReady && isNewPod(pod, this.#newPods));
     const isStuck = !isAdvancing || this.#problemMs >= this.#context.state.rolloutMs / 2;
     if (waitingFor?.code === 'pod-starting' && isStuck)
-      return endedBy(
+      return this.#endedBy(
         failureReason(this.#rollout, this.#pods, afterFullWait(waitingFor.problem), waitingFor.serving),
       );
     if (outcome === unsettled) return this.#giveUpSettling();
@@ -361,7 +361,8 @@ export class PodFollower {
     outcome: Extract<RolloutOutcome, { state: 'late' | 'failed' }>,
     isAdvancing: boolean,
   ): PodResult {
-    if (outcome.creationRefusal !== undefined) return endedBy(this.#notCreated(outcome.creationRefusal));
+    if (outcome.creationRefusal !== undefined)
+      return this.#endedBy(this.#notCreated(outcome.creationRefusal));
     if (this.#waitingFor?.code === 'update-blocked-by-pod')
       return { state: 'late', reason: this.#waitingFor };
     if (
@@ -381,6 +382,13 @@ export class PodFollower {
         ? this.#waitingFor
         : oldPodReason(podsWithOldValue(this.#pods, this.#newPods));
     return reason === undefined ? { state: 'unfinished', outcome: unsettled } : { state: 'late', reason };
+  }
+
+  #endedBy(reason: Reason): PodResult {
+    const state = isFailure(reason) || reason.code === 'restart-reverted' ? 'failed' : 'late';
+    // The watch needs the revisions to tell a later release from the pods that failed.
+    const newPods = { ...this.#restart.newPods, revisions: this.#newPods.revisions };
+    return { state, reason, ...(reason.code === 'pod-failing' && { newPods }) };
   }
 
   #finish(reason: Reason): PodResult {
@@ -426,10 +434,6 @@ function isFinal(
   reason: Reason | undefined,
 ): reason is Extract<Reason, { code: (typeof finalCodes)[number] }> {
   return finalCodes.some((code) => code === reason?.code);
-}
-
-function endedBy(reason: Reason): PodResult {
-  return { state: isFailure(reason) || reason.code === 'restart-reverted' ? 'failed' : 'late', reason };
 }
 
 /** Once the time for a rollout is up, the other workloads have had their chance to get the value. */

@@ -2,8 +2,9 @@
 
 import { isFailure, isUnrelatedToValue } from '../../../core/reasons/pods.ts';
 import { type Reason, withClause } from '../../../core/reasons/reason.ts';
-import { type ConsumerProgress, type DeliveryState, formatWorkload, isUnfinished } from '../state.ts';
+import { type ConsumerProgress, formatWorkload, isUnfinished } from '../state.ts';
 import { type BudgetContext, budgetQueues, findSharedBudgets, shareBudget } from './budgets.ts';
+import { ServerRestarts } from './servers.ts';
 
 export interface Turn {
   /** A workload under the same budget that has crashed, is still restarting, or is down for another reason. */
@@ -20,23 +21,33 @@ export interface Turns {
   readonly waitsFor: (waiting: string, crashing: string) => boolean;
 }
 
-/** Only the bot's own restarts can be delayed. */
+/**
+ * Returns the workloads whose restart can wait for a turn. Only the bot's own restarts can be delayed. Pods that a server
+ * already refuses serve nobody, so waiting would only prolong the outage.
+ */
+function selectDelayable(consumers: readonly ConsumerProgress[], isLockedOut: boolean): ConsumerProgress[] {
+  const servers = new ServerRestarts(consumers);
+  return consumers.filter((each) => each.by === 'bot' && !isLockedOut && !servers.mustWait(each));
+}
+
 export async function planTurns(
   context: BudgetContext,
   consumers: readonly ConsumerProgress[],
+  isLockedOut: boolean,
 ): Promise<Turns> {
-  const restarted = consumers.filter(
-    (each) => each.by === 'bot' && (isUnfinished(each) || usesUpBudget(each.reason)),
+  const restarted = selectDelayable(consumers, isLockedOut).filter(
+    (each) => isUnfinished(each) || usesUpBudget(each),
   );
   const budgets = await findSharedBudgets(context, restarted);
   const queuesOf = budgetQueues([...budgets.values()]);
   const usedUpBy = new Map<string, string>();
-  const noteResult = (workload: string, reason: Reason | undefined): void => {
-    if (usesUpBudget(reason))
+  const noteResult = (result: ConsumerProgress): void => {
+    const workload = formatWorkload(result);
+    if (usesUpBudget(result))
       for (const budget of budgets.get(workload)?.names ?? []) usedUpBy.set(budget, workload);
   };
   // After a takeover, some rollouts have already ended.
-  for (const each of restarted) if (!isUnfinished(each)) noteResult(formatWorkload(each), each.reason);
+  for (const each of restarted) if (!isUnfinished(each)) noteResult(each);
   const lastTurns = new Map<string, Promise<unknown>>();
   const waiting = new Map<string, { readonly earlier: Promise<unknown>; readonly end: () => void }>();
   const { serving = [], down = [] } = Object.groupBy(restarted.filter(isUnfinished), (each) =>
@@ -65,7 +76,7 @@ export async function planTurns(
           : undefined,
         hasBudget: known.length > 0,
         end(reason) {
-          noteResult(name, reason);
+          noteResult({ ...consumer, reason });
           turn?.end();
         },
       };
@@ -74,10 +85,13 @@ export async function planTurns(
 }
 
 /** A pod that runs but isn't ready may be waiting for the other workloads. */
-function usesUpBudget(reason: Reason | undefined): boolean {
+function usesUpBudget({ reason, mark }: ConsumerProgress): boolean {
   if (reason?.code === 'still-rolling-out') return true;
   if (reason?.code === 'rollout-replaced') return reason.serving === 0;
   if (!isFailure(reason)) return false;
+  // A sync repeats a restart that has failed, with the same mark, and must get past it to those that were held back.
+  const isRepeated = mark !== undefined && reason.before === 'failing';
+  if (isRepeated && reason.serving > 0) return false;
   if (isUnrelatedToValue(reason)) return reason.serving === 0;
   return reason.code === 'pod-failing' && reason.problem.cause !== 'not-ready';
 }
@@ -96,24 +110,23 @@ function isDown(consumer: ConsumerProgress): boolean {
 export async function withTurnNotes(
   context: BudgetContext,
   consumers: readonly ConsumerProgress[],
-  {
-    locksOutOldPods,
-    databaseUsers,
-  }: { readonly locksOutOldPods: boolean | undefined } & Pick<DeliveryState, 'databaseUsers'>,
+  isLockedOut: boolean,
 ): Promise<ConsumerProgress[]> {
-  const isLockedOut = locksOutOldPods === true || databaseUsers.length > 0;
   const restarted = consumers.filter(({ by }) => by === 'bot' || by === 'reloader');
   const budgets = await findSharedBudgets(context, restarted);
-  const hasServer = consumers.some(({ isServer }) => isServer);
+  const delayable = new Set(selectDelayable(consumers, isLockedOut));
   return consumers.map((each) => {
     const own = budgets.get(formatWorkload(each));
     const members = own?.names?.length
       ? restarted.filter((other) => shareBudget(own, budgets.get(formatWorkload(other))))
       : [];
-    if (members.length < 2 || each.reason !== undefined) return each;
-    const isRefused = isLockedOut || (hasServer && members.some(({ isServer }) => !isServer));
-    const refused = isRefused ? 'server' : undefined;
-    const preventedBy = members.some(({ by }) => by === 'reloader') ? 'reloader' : refused;
-    return { ...each, ...withClause({ code: 'shares-budget', preventedBy }) };
+    if (members.length < 2) return each;
+    const cause = members.some(({ by }) => by === 'reloader') ? 'reloader' : 'server';
+    const preventedBy = members.every((member) => delayable.has(member)) ? undefined : cause;
+    const reason: Reason =
+      each.reason?.code === 'single-replica'
+        ? { ...each.reason, budget: { preventedBy } }
+        : (each.reason ?? { code: 'shares-budget', preventedBy });
+    return { ...each, ...withClause(reason) };
   });
 }

@@ -79,6 +79,7 @@ function checkWorking(
     const isHarmless = isInLaterPod(reason) && reason.serving > 0 && consumer.state === 'ready';
     return withDoubt(consumer, { ...reason, ...(isHarmless && { staysVerified: true }) });
   }
+  if (wasReplaced(consumer)) return checkRecovery(context, consumer, pods);
   return withExcusedRestart(
     consumer,
     findExcusedRestart([...watched, ...laterPods(context, consumer, pods)], rules),
@@ -149,31 +150,38 @@ function findLaterFailure(
     .find((problem) => problem !== undefined && problem.excuse !== 'no-pod');
 }
 
-/**
- * A recovered workload isn't verified, because the operation skipped the steps that follow a restart, or has retracted
- * its record. Neither happens for a later pod that fails while the app serves.
- */
 function checkFailing(
   context: PodWatchContext,
   consumer: ConsumerProgress,
   pods: readonly Pod[],
 ): ConsumerProgress {
   const rules = recheckRules(context, consumer, pods);
-  const wasHarmless = staysVerified(consumer.reason);
   // The failure of a verified pod is stronger evidence, which may justify a rollback.
   const isWorse =
     (isInLaterPod(consumer.reason) && findFailure(ownPods(verifiedPods(consumer, pods), consumer), rules)) ||
-    (wasHarmless && countServing(pods, rules) === 0);
-  if (isWorse) return checkWorking(context, consumer, pods);
+    (staysVerified(consumer.reason) && countServing(pods, rules) === 0);
+  return isWorse ? checkWorking(context, consumer, pods) : checkRecovery(context, consumer, pods);
+}
+
+/**
+ * A recovered workload isn't verified, because the operation skipped the steps that follow a restart, or has retracted
+ * its record. Neither happens for a later pod that fails while the app serves.
+ */
+function checkRecovery(
+  context: RecheckContext,
+  consumer: ConsumerProgress,
+  pods: readonly Pod[],
+): ConsumerProgress {
   const now = context.clock.now();
   const current = pods.filter(({ phase }) => phase !== 'evicted');
-  const settled = [...verifiedPods(consumer, current), ...laterPods(context, consumer, current)].filter(
-    (pod) => (runningSinceOf(pod) ?? now) <= now - recoveryMs,
-  );
+  const watched = wasReplaced(consumer)
+    ? current
+    : [...verifiedPods(consumer, current), ...laterPods(context, consumer, current)];
+  const settled = watched.filter((pod) => (runningSinceOf(pod) ?? now) <= now - recoveryMs);
   const serving = countServing(settled, { now, settleMs: recoveryMs });
   if (serving === 0 || serving < current.length) return consumer;
   const newPods = consumer.newPods && { ...consumer.newPods, recoveredAt: now };
-  return wasHarmless
+  return staysVerified(consumer.reason)
     ? withReason({ ...consumer, newPods }, 'ready', { code: 'rolled-out', replicas: serving })
     : withReason({ ...consumer, newPods }, 'late', { code: 'recovered' });
 }

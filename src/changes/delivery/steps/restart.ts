@@ -88,11 +88,7 @@ export async function restartConsumers(
     ),
   );
   const servers = new ServerRestarts(consumers);
-  // Pods that a server already refuses serve nobody, so waiting would only prolong the outage.
-  const turns = await planTurns(
-    context,
-    areOldPodsLockedOut(state) ? [] : consumers.filter((each) => !servers.mustWait(each)),
-  );
+  const turns = await planTurns(context, consumers, areOldPodsLockedOut(state));
   const peers = new Peers(turns.waitsFor);
   for (const each of consumers) {
     // After a takeover, it isn't known when a finished workload switched.

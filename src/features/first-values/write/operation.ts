@@ -19,6 +19,7 @@ import {
 import { failedWriteResult, type PendingValues } from '../../../changes/write/pending-values.ts';
 import { recordVersion } from '../../../changes/write/record.ts';
 import { retractVerifiedVersion } from '../../../changes/write/record-version.ts';
+import { watchVersion } from '../../../changes/write/watch-version.ts';
 import { gatedProgress } from '../../../changes/write/write-step.ts';
 import { noteSteps, type PlanStep } from '../../../core/plan.ts';
 import type { MetadataPatch, SecretValues } from '../../../core/ports/vault.ts';
@@ -169,16 +170,13 @@ async function verifyPaths(context: Context): Promise<void> {
 const watch: OperationWatch<FirstValuesState> = {
   durationMs: (state) => afterDelivery.watch.durationMs(state),
   async findChange(context, timeoutMs) {
-    const change = await afterDelivery.watch.findChange(context, timeoutMs);
-    if (change?.consumers?.some(isFailingConsumer))
-      for (const { path, write } of context.state.paths)
-        await retractVerifiedVersion(
-          context,
-          { path, version: write.version },
-          { consumers: change.consumers },
-        );
+    const { paths, consumers: watched } = context.state;
+    const [first, ...others] = paths.map(({ path, write }) => ({ path, version: write.version }));
+    const consumers = first && (await watchVersion(context, first, watched, timeoutMs));
+    if (consumers?.some(isFailingConsumer))
+      for (const written of others) await retractVerifiedVersion(context, written, { consumers });
     // A pod that has recovered runs with the values.
-    return change && { ...change, paths: context.state.paths.map(({ refused: _refused, ...each }) => each) };
+    return consumers && { consumers, paths: paths.map(({ refused: _refused, ...each }) => each) };
   },
 };
 

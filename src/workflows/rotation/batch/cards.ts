@@ -18,11 +18,13 @@ import {
   formatMarkup,
   type Step,
   type StepState,
+  sentence,
   storedMentions,
   type Text,
 } from '../../../core/cards/card.ts';
 import { targetCommands } from '../../../core/cards/commands.ts';
 import type { Actor } from '../../../core/names/names.ts';
+import { describeReason } from '../../../core/reasons/reason.ts';
 import { count, listInProse, listKeys, plural, quoteIfWord } from '../../../core/text.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
@@ -314,6 +316,14 @@ function noteOn(item: ItemRotation, { isLeak }: BatchState): readonly ManualStep
   return next ? [{ what: item.target, next }] : [];
 }
 
+function supersededNotes({ watched = [], rotations }: BatchState): readonly ManualStep[] {
+  return watched.flatMap(({ index, consumers }) => {
+    const item = rotations[index];
+    const reason = consumers.find((each) => each.reason?.code === 'superseded')?.reason;
+    return item && reason ? { what: item.target, next: sentence(describeReason(reason)) } : [];
+  });
+}
+
 function leakTitle(scope: string, items: readonly ItemRotation[], open: number): string {
   const rotated = countValues(items.filter((each) => each.state === 'rotated'));
   const unverified = countValues(items.filter((each) => each.state === 'unverified'));
@@ -391,7 +401,7 @@ function finalCard(fullState: BatchState, state: BatchState, { fault }: Operatio
   const rotations = finalItems(state);
   const done = rotations.filter((each) => each.state === 'rotated');
   const verdict = verdictOf(batchInventory(fullState));
-  const notes = done.flatMap((each) => noteOn(each, state));
+  const notes = [...done.flatMap((each) => noteOn(each, state)), ...supersededNotes(state)];
   const summary = isLeak
     ? leakTitle(describeBatchScope(scope), rotations, verdict.open.length)
     : rotationTitle(state, rotations);

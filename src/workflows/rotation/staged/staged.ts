@@ -97,7 +97,7 @@ async function runStages(context: StepContext<StagedState>): Promise<void> {
   // An app in an earlier cluster may have failed during this one's turn.
   const change = current === 0 ? undefined : await findChangedStages(context, 0);
   if (change !== undefined) context.update(change);
-  if (stageDeliveries(context.state).some(isBroken)) return;
+  if (context.state.stages.some((each) => each.work && blocksLaterClusters(stateOfWork(each.work)))) return;
   return runStages(await context.moveTo(next.view, { current: current + 1, step: 0 }));
 }
 

@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { isUndoFutile } from '../../../../../src/changes/delivery/blame.ts';
+import { consumerState } from '../../../../../src/changes/delivery/inventory.ts';
 import { PodFollower } from '../../../../../src/changes/delivery/pods/follow.ts';
 import { Peers } from '../../../../../src/changes/delivery/pods/peers.ts';
 import { recheckPods } from '../../../../../src/changes/delivery/pods/recheck.ts';
@@ -443,6 +444,21 @@ describe('a verified workload', () => {
         });
         expect(isUndoFutile({ consumers: [replaced] })).toBe(true);
         expect(await watch(replaced, [other])).toBeUndefined();
+      });
+
+      test('has recovered once that rollout works, but isn’t verified', async () => {
+        const replaced = await watch(marked, [other]);
+        const working = pod({ ...later, revision: 'b', restartMark: 'op' });
+        expect(await watch(replaced, [working, other], 60 * second)).toBeUndefined();
+        expect(await watch(replaced, [working], 60 * second)).toMatchObject({
+          state: 'late',
+          reason: { code: 'recovered' },
+        });
+      });
+
+      test('isn’t green because it only mounts the Secret', async () => {
+        const mounted = { ...watched, by: 'nobody', state: 'skipped' };
+        expect(consumerState(await watch(mounted, [other]))).toBe('unverifiable');
       });
 
       test('is out of date although its own pod serves', async () => {

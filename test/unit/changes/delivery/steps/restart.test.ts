@@ -127,6 +127,11 @@ test.each([
   );
 });
 
+const underBudget = {
+  call: { signal: new AbortController().signal },
+  workloads: { budgetsOf: async () => ['dns'] },
+};
+
 test.each([
   [['bot', 'bot'], false, 'takes turns'],
   [['bot', 'reloader'], false, 'because Reloader'],
@@ -139,16 +144,58 @@ test.each([
     name: `dns-${at}`,
     by,
   }));
-  const context = {
-    call: { signal: new AbortController().signal },
-    workloads: { budgetsOf: async () => ['dns'] },
-  };
-  const [{ why }] = await withTurnNotes(context, consumers, {
-    locksOutOldPods: isLockedOut,
-    databaseUsers: [],
-  });
+  const [{ why }] = await withTurnNotes(underBudget, consumers, isLockedOut);
   expect(why).toEqual(words && expect.stringContaining(words));
 });
+
+test('the plan says both that a workload has one replica and that it takes turns', async () => {
+  const single = { kind: 'Rollout', namespace: 'media', by: 'bot', reason: { code: 'single-replica' } };
+  const consumers = ['a', 'b'].map((name) => ({ ...single, name }));
+  const [planned] = await withTurnNotes(underBudget, consumers, false);
+  expect(planned).toMatchObject({
+    reason: { code: 'single-replica' },
+    why: expect.stringMatching(/one replica.*takes turns/),
+  });
+});
+
+test.each([
+  ['a new value', undefined, 'failing', [crashed, oldPod]],
+  ['a sync that leaves it down', 'op', 'failing', [crashed]],
+  ['a sync', 'op', 'healthy', [crashed, oldPod]],
+])('a crash after %s holds the budget (mark %s, %s before)', async (_what, mark, health, pods) => {
+  const planned = { kind: 'StatefulSet', namespace: 'media', name: 'a', by: 'bot', state: 'waiting' };
+  const first = { ...planned, uses: ['env'], readers: [], mark, before: { revisions: [], health } };
+  const { results } = await restartUnderBudget({ first, pods });
+  expect(results).toMatchObject([{ state: 'failed' }, { state: 'skipped' }]);
+});
+
+test('a failed restart keeps its revision, so that the watch can tell a later release from it', async () => {
+  const { results } = await restartUnderBudget({ pods: [{ ...crashed, revision: 'own' }] }, ['a']);
+  expect(results).toMatchObject([{ state: 'failed', newPods: { revisions: ['own'] } }]);
+});
+
+test.each([
+  ['is down', false],
+  ['still has an old pod', true],
+])(
+  'a sync restarts what a budget held back, while the workload that crashed %s',
+  async (_what, hasOldPod) => {
+    const harness = openHarness();
+    const { cluster } = harness;
+    cluster.run(workload('media/second'), 'jellyfin');
+    cluster.budgetsOf = async () => ['shared'];
+    cluster.restartedContainers.set('media/jellyfin', { runningSince: undefined, restartCount: 2, lastExit });
+    const pods = cluster.pods.bind(cluster);
+    const old = await pods({ kind: 'Deployment', namespace: 'media', name: 'jellyfin' });
+    const keepsOld = ({ name }) => hasOldPod && name !== 'second' && cluster.restarted.length > 0;
+    cluster.pods = async (scope) => [...(await pods(scope)), ...(keepsOld(scope) ? old : [])];
+    if (hasOldPod) cluster.hanging.add('jellyfin');
+    await harness.ask('secret rotate media/jellyfin api-key');
+    expect(cluster.restarted).toEqual(['media/jellyfin']);
+    const card = await harness.ask('secret sync media/jellyfin');
+    expect(cluster.restarted, shownText(card)).toContain('media/second');
+  },
+);
 
 test('no other workload under a budget restarts while the first is still rolling out', async () => {
   const late = { state: 'late', ready: 1, wanted: 3, progress: { code: 'change-not-observed' } };

@@ -165,3 +165,13 @@ test('the schedule leaves a key that crashed its app alone until it is delivered
   await night(41);
   expect(versionCounts(harness)).toEqual([3, 1, 1]);
 });
+
+test('a batch says that a version is no longer the newest if a later pod fails', async () => {
+  const harness = withApps();
+  changePods(harness, 'a', isVerified(harness), (pods) => {
+    if (versionCounts(harness)[0] === 2) harness.vault.overwrite('media/a', { token: 'newer' });
+    return crash(pods).map((each) => ({ ...each, createdAt: each.createdAt + 1_000 }));
+  });
+  const card = await harness.ask(`secret rotate ${paths.join(',')} --confirm`);
+  expect(wordsOf(card)).toContain('media/a: This version is no longer the newest');
+});

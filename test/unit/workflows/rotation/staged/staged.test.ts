@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { secretsIn } from '../../../../../src/engine/permissions/visible-secrets.ts';
 import { stagedCard } from '../../../../../src/workflows/rotation/staged/cards.ts';
 import { planStage } from '../../../../../src/workflows/rotation/staged/plan.ts';
@@ -81,4 +81,27 @@ test('a stage doesn’t give a key its first value, which may need an approval',
   await expect(planStage(context as never, 'media/wiki', request as never)).rejects.toThrow(
     'has no value for token yet',
   );
+});
+
+test.each([
+  ['ready', { code: 'rolled-out', replicas: 1 }, 1],
+  ['late', { code: 'rollout-replaced' }, 0],
+])('after two stages, a workload of the first is %s with %j: %i more start', async (state, reason, more) => {
+  const [first, second] = stateAt(1).stages;
+  const workload = { kind: 'Deployment', namespace: 'media', name: 'web', uses: [], readers: [], by: 'bot' };
+  first.work.state.consumers = [{ ...workload, state, reason }];
+  const afterLastStep = { stages: [first, second], current: 1, step: 99 };
+  const context = {
+    state: { ...afterLastStep, stages: [first, second, { target: 'edge:media/jellyfin' }] },
+    call: { signal: new AbortController().signal },
+    clock: { monotonic: () => 0 },
+    vault: { mount: 'kv' },
+    permissions: { allows: () => true, require: () => undefined },
+    portsFor: () => ({}),
+    gateFor: () => undefined,
+    lock: async () => undefined,
+    moveTo: vi.fn(async () => ({ ...context, state: afterLastStep })),
+  };
+  await staged.steps[0].run(context as never);
+  expect(context.moveTo).toHaveBeenCalledTimes(more);
 });

@@ -16,12 +16,17 @@ export function closestMatch(typed: string, names: readonly string[]): string | 
     )[0]?.name;
 }
 
+/** Is the same for `API_KEY`, `api-key` and `apiKey`. */
+export function lettersOf(name: string): string {
+  return name.toLowerCase().replaceAll(/[^a-z\d]/g, '');
+}
+
 function fold(name: string): string {
   return name.toLowerCase().replaceAll('_', '-');
 }
 
 /** Levenshtein distance, one row at a time. */
-function editDistance(a: string, b: string): number {
+export function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (let i = 1; i <= a.length; i += 1) {
     const next = [i];

@@ -338,6 +338,13 @@ export class SecretIndex {
       }));
   }
 
+  /** The Secrets that those write to, also by merging. */
+  targetsIn(namespace: QualifiedNamespace): readonly ResourceName[] {
+    return [...this.#summaries.values()].flatMap((each) =>
+      each.name.namespace === namespace ? each.targetSecret : [],
+    );
+  }
+
   #hasOtherSources(summary: SecretSummary): boolean {
     const layoutOf = (store: StoreRef): ReturnType<LayoutLookup> =>
       layoutInOwnVault(this.#stores.get(storeKey(store, summary.name.namespace)), this.#identity);

@@ -6,7 +6,6 @@
 import type { Clock } from '../../core/clock.ts';
 import type { QualifiedNamespace, ResourceName } from '../../core/names/names.ts';
 import type { UnverifiableHolder, ValueLocations } from '../../core/ports/other-holders.ts';
-import type { SecretOwner } from '../../core/ports/secret-sync.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import type { CacheGap } from '../clients/kubernetes/informer.ts';
 import type { SecretTriggers, WorkloadIndex } from '../workloads/workload-index.ts';
@@ -18,7 +17,7 @@ export interface HoldersContext {
   readonly secrets: Pick<SecretTriggers, 'annotationsOf'> & {
     /** Whether the Secret has the label with which Argo CD finds repository and cluster credentials. */
     isArgoCdCredential(namespace: QualifiedNamespace, secret: ResourceName): boolean;
-    ownersIn(namespace: QualifiedNamespace): readonly SecretOwner[];
+    targetsIn(namespace: QualifiedNamespace): readonly ResourceName[];
   };
   /** The bot's KV mount. */
   readonly mount: string;

@@ -102,14 +102,14 @@ export async function explainUnusedSecrets(
   });
 }
 
-/** Finds a workload that may be meant to use the Secret, because it names a similar one that no ExternalSecret makes. */
+/** Finds a workload that may be meant to use the Secret, because it names a similar one that no ExternalSecret writes to. */
 function similarReference(
   { workloads, secrets }: HoldersContext,
   { namespace, name }: SecretLocation,
 ): Pick<Extract<Reason, { code: 'no-workload-found' }>, 'similar'> {
   // A workload may use the Secret's other keys.
   if (workloads.using(namespace, name).length > 0) return {};
-  const made = new Set(secrets.ownersIn(namespace).map(({ secret }) => secret));
+  const made = new Set(secrets.targetsIn(namespace));
   const others = workloads.secretsIn(namespace).filter((each) => !made.has(each));
   const secret = findSimilarSecret(name, others, (each) => [each]);
   const [user] = secret === undefined ? [] : workloads.using(namespace, secret);

@@ -1,5 +1,7 @@
 /** Recognises the names of keys that hold the hash of a password, which a generated value can't replace. */
 
+import { lettersOf } from '../../core/closest-match.ts';
+
 const password = '(?:pass(?:word|wd)?|pwd?)';
 const algorithm = '(?:bcrypt|scrypt|argon2(?:id)?|pbkdf2|phc)';
 
@@ -9,10 +11,6 @@ const hashName = new RegExp(
 );
 
 const hashWord = new RegExp(`hash(?:ed)?|sha\\d+|${algorithm}`, 'g');
-
-function lettersOf(name: string): string {
-  return name.toLowerCase().replaceAll(/[^a-z\d]/g, '');
-}
 
 export function looksLikePasswordHash(name: string): boolean {
   return hashName.test(lettersOf(name));

@@ -1,5 +1,6 @@
 /** Matches the keys that were requested with those that an edited ExternalSecret reads. */
 
+import { lettersOf } from '../../../core/closest-match.ts';
 import { KeyName, type VaultPath } from '../../../core/names/names.ts';
 import { namesAnotherSystem } from '../../../keys/selection/named-like-login.ts';
 import { keyNamesOf, type ValueSource } from '../../../keys/values/sources.ts';
@@ -43,10 +44,6 @@ const resemblances: readonly ((requested: string, read: ReadKey) => boolean)[] =
   (requested, { key }) => lettersOf(key) === lettersOf(requested),
   (requested, { key }) => lettersOf(key).endsWith(lettersOf(requested)),
 ];
-
-function lettersOf(name: string): string {
-  return name.toLowerCase().replace(/[^a-z0-9]/g, '');
-}
 
 /** Throws manifest-refused if it is unclear what became of a key. */
 export function matchKeys(sources: readonly ValueSource[], { named, unnamed, isOpaque }: Reading): Matching {

@@ -16,7 +16,7 @@ function contextWith(...secrets: readonly string[]) {
     workloads,
     secrets: {
       isArgoCdCredential: (_namespace: string, secret: string) => secret === 'repository',
-      ownersIn: () => [{ secret: 'api-made' }],
+      targetsIn: () => ['api-made'],
     },
   } as unknown as HoldersContext;
 }

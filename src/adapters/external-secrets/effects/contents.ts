@@ -1,5 +1,6 @@
 /** Works out which keys an ExternalSecret's Secret will have, from its spec and Vault's key names. */
 
+import { lettersOf } from '../../../core/closest-match.ts';
 import type { ObjectName } from '../../../core/names/names.ts';
 import type { KeysAt, SecretContents } from '../../../core/ports/secret-sync.ts';
 import type { Reference, SecretSummary } from '../external-secret.ts';
@@ -68,13 +69,11 @@ function applyTemplate(summary: SecretSummary, values: TracedValue): SecretConte
 /** What Helm leaves of a template line whose braces weren't escaped, in `data` or in a YAML map. */
 const emptyLine = /^(?:[\w.-]+:\s)?\s*(?:""\s*|''\s*)?$/;
 
-/** The same inside a file or a URL, as in `token: ""` or `user:@host`. Base64 can end in `=` too, so that needs the name. */
-function hasGap(text: string, inputs: readonly string[]): boolean {
-  const assigned = [...text.matchAll(/([\w.-]{1,253})=(?:""|'')?$/gm)].map(([, name = '']) =>
-    name.toLowerCase(),
-  );
-  return /: (?:""|'')?$|:@/m.test(text) || inputs.some((name) => assigned.includes(name.toLowerCase()));
-}
+/** The same inside a file or a URL, as in `token: ""` or `user:@host`. */
+const anyGap = /: (?:""|'')?$|:@/m;
+
+/** Base64 can end in `=` too, so that only counts after the name of a value. */
+const namedGap = /([\w.-]{1,253})(?:=|: )(?:""|'')?$/gm;
 
 /** An empty line may be deliberate, unless a value of its name is read, or one that is read by name is never used. */
 function findEmptied(
@@ -85,14 +84,23 @@ function findEmptied(
 ): SecretContents['emptied'] {
   const empty = namesOf(data).filter((key) => emptyLine.test(data.fields?.get(key)?.text ?? '…'));
   if (ignoresValues) return { keys: empty.length > 0 ? empty : namesOf(data), inputs: readKeys };
-  const inputs = references
+  const textOf = (key: string): string => templateTexts?.data[key] ?? '';
+  const gapsIn = (key: string): readonly string[] =>
+    (empty.includes(key) ? [key] : [...textOf(key).matchAll(namedGap)].map(([, name = '']) => name)).map(
+      lettersOf,
+    );
+  const isUnused = (name: string): boolean => used?.includes(name) === false && !empty.includes(name);
+  const byName = references
     .flatMap((each) => (each.how === 'data' ? (each.secretKey ?? []) : []))
-    .filter((name) => used?.includes(name) === false && !empty.includes(name));
-  if (inputs.length === 0) return { keys: empty.filter((key) => readKeys.includes(key)), inputs };
-  const keys = namesOf(data).filter(
-    (key) => empty.includes(key) || hasGap(templateTexts?.data[key] ?? '', inputs),
-  );
-  return { keys, inputs };
+    .filter(isUnused);
+  const gaps = new Set(namesOf(data).flatMap(gapsIn));
+  const named = readKeys.filter((name) => isUnused(name) && gaps.has(lettersOf(name)));
+  const isEmptied = (key: string): boolean =>
+    named.some((name) => gapsIn(key).includes(lettersOf(name))) ||
+    (byName.length > 0
+      ? empty.includes(key) || anyGap.test(textOf(key))
+      : empty.includes(key) && readKeys.includes(key));
+  return { keys: namesOf(data).filter(isEmptied), inputs: [...byName, ...named] };
 }
 
 function namesOf({ fields }: TracedValue): readonly string[] {

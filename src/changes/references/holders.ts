@@ -98,12 +98,16 @@ export async function findUnreachedHolders(
   changed: readonly ObjectName[],
 ): Promise<readonly OtherHolder[]> {
   const { missing, error } = await findUnreached(ports, write, changed);
-  const holders = missing
+  const holders = missingKeyHolders(missing);
+  return error ? [...holders, unlistedKeysHolder(ports.vault, write.path, error.problem)] : holders;
+}
+
+export function missingKeyHolders(missing: readonly MissingReference[]): readonly OtherHolder[] {
+  return missing
     .slice(0, maxWorkloads)
     .map(({ workload: { kind, namespace, name }, ...found }) =>
       unverifiableHolder({ kind, namespace, name, reason: missingKeyReason(found) }),
     );
-  return error ? [...holders, unlistedKeysHolder(ports.vault, write.path, error.problem)] : holders;
 }
 
 /** Stands for whatever the path's keys would have shown. */

@@ -61,6 +61,7 @@ import { planLeakedVersions, planRequestedDeletion } from '../../leaks/finish.ts
 import { withClientsHeld } from '../../login-checks/clients.ts';
 import { planRepeatedLoginChecks } from '../../login-checks/plan.ts';
 import { withReading } from '../../reading/reading.ts';
+import { findUnreached, missingKeyHolders } from '../../references/holders.ts';
 import { findEnteredKeys } from '../set/test-at-issuer.ts';
 import { resyncedSuffix, type SyncState } from './state.ts';
 
@@ -144,6 +145,10 @@ export async function planSync(
     isRestartForced: mode === 'all',
   });
   const parsing = await Promise.all(paths.map((each) => findUnverifiedParsing(context, each)));
+  const restarted = consumers.map(({ reader }) => reader);
+  const unreached = await Promise.all(
+    paths.map(({ path }) => findUnreached(context, { path, keys: [] }, restarted)),
+  );
   const unheld = await planDelivery(
     context,
     {
@@ -151,6 +156,7 @@ export async function planSync(
       consumers: [...consumers, ...assumed],
       others: [
         ...others,
+        ...missingKeyHolders(unreached.flatMap(({ missing }) => missing)),
         ...databases.unchecked,
         ...parsing.flat(),
         ...paths.flatMap((each) => findUnverifiedAmbiguousPaths(context, each)),

@@ -72,10 +72,11 @@ test.each([
   expect(cluster.restarted).toEqual(restarted);
 });
 
-test('a script’s result names a missing key once', async () => {
-  const world = await openWorld(routes.rotate);
+test.each(['rotate', 'sync'])('a script’s %s is unverified, and names a missing key once', async (route) => {
+  const world = await openWorld(routes[route]);
   situations.missingKey(world);
-  const { lines } = await world.ask(await world.line());
+  const { lines, state } = await world.ask(await world.line());
+  expect(state).toBe('warning');
   expect(lines.join().match(/DROPPED/g)).toHaveLength(1);
 });
 

@@ -7,7 +7,8 @@ import type { Action, Card } from '../../../core/cards/card.ts';
 import { listKeys } from '../../../core/text.ts';
 import type { ReferenceIncident } from './incidents.ts';
 
-export function referenceCard({ secret, workload, reason, since, calmSince }: ReferenceIncident): Card {
+export function referenceCard(incident: ReferenceIncident): Card {
+  const { secret, workload, reason, since, calmSince } = incident;
   const keys = lackedKeys(reason);
   const lacking = keys.length > 0 ? listKeys(keys) : `Secret ${secret}`;
   if (calmSince !== undefined)
@@ -17,11 +18,11 @@ export function referenceCard({ secret, workload, reason, since, calmSince }: Re
     state: 'failure',
     title: `${workload} ${isGuess ? 'may be waiting for' : 'can’t start a pod without'} ${lacking}`,
     lines: [describeHolder({ name: workload, reason }), ['Waiting since ', { time: since }, '.']],
-    actions: referenceActions(reason),
+    actions: referenceActions(incident),
   };
 }
 
-function referenceActions(reason: ReferenceIncident['reason']): readonly Action[] {
+function referenceActions({ reason, isRemoved }: ReferenceIncident): readonly Action[] {
   if (reason === undefined || !('target' in reason) || reason.target === undefined) return [];
   const { target } = reason;
   const steps: Readonly<Record<string, Action>> = {
@@ -31,7 +32,7 @@ function referenceActions(reason: ReferenceIncident['reason']): readonly Action[
     },
     'not-synced': { label: 'Sync', command: botCommand('secret sync', { target }) },
   };
-  const step = 'cause' in reason ? steps[reason.cause] : undefined;
+  const step = 'cause' in reason && !isRemoved ? steps[reason.cause] : undefined;
   const status = { label: 'Status', command: botCommand('secret status', { target }) };
   return step === undefined ? [status] : [{ ...step, style: 'primary' }, status];
 }

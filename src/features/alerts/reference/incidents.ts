@@ -24,6 +24,8 @@ export const ReferenceIncident = z.strictObject({
   /** The first workload that is stuck on it. */
   workload: z.string().max(420),
   reason: StoredReason,
+  /** Whether Vault had a missing key before, so that it isn't offered a new value. */
+  isRemoved: z.boolean().optional(),
   /** When the last pod stopped waiting. */
   calmSince: timestamp.optional(),
 });
@@ -49,6 +51,7 @@ export interface ReferenceObservation {
     readonly workload: string;
     readonly reason: StuckReason;
     readonly since: number;
+    readonly isRemoved: boolean | undefined;
   }[];
   /** Whether nothing has shown yet that no pod waits for the Secret. */
   mayBeStuck(secret: string): boolean;
@@ -81,7 +84,7 @@ function updateOpen(
 ): ReferenceIncident {
   const { calmSince, ...rest } = open;
   const found = seen.stuck.find(({ secret }) => secret === open.secret);
-  if (found !== undefined) return { ...rest, workload: found.workload, reason: found.reason };
+  if (found !== undefined) return { ...rest, ...found, since: open.since };
   if (seen.mayBeStuck(open.secret)) return open;
   const at = isoTime(seen.at);
   const since = earliest(calmSince, at);

@@ -6,6 +6,7 @@ import {
   awaitedSecrets,
   findStuckReferences,
   hasSecret,
+  lackedKeys,
   mayBeStuck,
   readersIn,
   type StuckPorts,
@@ -20,13 +21,15 @@ import type { Pod } from '../../../core/ports/pods.ts';
 import type { KeysAt, SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { Vault } from '../../../core/ports/vault.ts';
 import type { UnreadyWorkload, Workloads } from '../../../core/ports/workloads.ts';
+import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
+import { readFormerKeys } from '../../../keys/selection/removed.ts';
 import type { ReferenceObservation } from './incidents.ts';
 
 type MountPorts = StuckPorts & { readonly cluster: Pick<Cluster, 'health'> };
 
 export type ReferenceSources = MountPorts & {
   readonly workloads: Pick<Workloads, 'unreadyWorkloads' | 'pods'>;
-  readonly vault: Pick<Vault, 'versionKeys'>;
+  readonly vault: Pick<Vault, 'versionKeys' | 'metadata'>;
   /** Every mount, including this one. */
   readonly mounts: readonly MountPorts[];
 };
@@ -115,20 +118,36 @@ async function lookAt(sources: ReferenceSources, workload: UnreadyWorkload, roun
     );
     const keysAt = await keysOf(sources, writers, call);
     const found = findOwn(sources, workload, pods, keysAt);
-    const stuck = found
-      .filter((each) => at - each.since >= delayOf(each, graceMs))
-      .map(({ secret, reason, since }) => ({
+    const due = found.filter((each) => at - each.since >= delayOf(each, graceMs));
+    const stuck = await Promise.all(
+      due.map(async ({ secret, reader, reason, since }) => ({
         secret: named(secret),
         workload: formatWorkload(workload),
         reason,
         since,
-      }));
+        isRemoved: reader && (await wasRemoved(sources, reader, lackedKeys(reason), call)),
+      })),
+    );
     const pauseMs = stuck.length < found.length ? graceMs : Math.max(graceMs, longestPauseMs);
     return { dueAt: at + pauseMs, revision, stuck, suspects: awaited.map(named) };
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
     return { dueAt: at + graceMs, revision, suspects: secretsOf(workload) };
   }
+}
+
+/** Only chooses the alert's button, so the alert doesn't depend on Vault's answer. */
+async function wasRemoved(
+  { vault }: ReferenceSources,
+  reader: SyncedSecret,
+  keys: readonly string[],
+  call: Call,
+): Promise<boolean> {
+  const reads = pathsOf(reader).map(async (path) =>
+    readFormerKeys({ vault, call }, { path, metadata: await vault.metadata(path, call) }),
+  );
+  const former = await Promise.all(reads).catch(fallBackTo([], call));
+  return former.flat().some(({ key }) => keys.includes(key));
 }
 
 /** If several mounts find a pod stuck on a Secret, the first that can name an ExternalSecret reports it, or else the first. */

@@ -4,6 +4,7 @@ import { referenceCard } from '../../../../../src/features/alerts/reference/card
 import { referenceRecord, updateReferences } from '../../../../../src/features/alerts/reference/incidents.ts';
 import { observeReferences } from '../../../../../src/features/alerts/reference/observe.ts';
 import { externalSecret, FakeCluster, workload } from '../../../../support/fake-cluster.ts';
+import { fault } from '../../../../support/fake-vault.ts';
 import { container, pod } from '../../../../support/pods.ts';
 
 const rules = { graceMs: 60_000, stableMs: 300_000 };
@@ -34,7 +35,8 @@ function open(state: object = waiting('shop', 'KEY'), secret = 'shop') {
   async function after(...minutes: number[]) {
     for (const each of minutes) {
       world.at += each * 60_000;
-      const own = { cluster, secretSync: cluster, workloads: cluster, vault: { versionKeys } };
+      const metadata = () => Promise.reject(fault('vault-denied'));
+      const own = { cluster, secretSync: cluster, workloads: cluster, vault: { versionKeys, metadata } };
       const sources = { ...own, mounts: [...world.earlier, own, ...world.later] };
       const alerted = world.state.incidents.map((each) => each.secret);
       world.seen = await observeReferences(sources, world.seen, {

@@ -17,6 +17,9 @@ const found = [
   'wiki (template: renamed, mistake: renamed key, timing: after, action: leaked, key: WEBHOOK_SECRET)',
   'wiki (reads: extract, mistake: new key, timing: after, action: rotate)',
   'wiki (action: rotate, event: added pod exits once); grafana (reads: extract, takes: subPath, mistake: kv put)',
+  'komga (target: suffix, policy: Merge); kometa (target: suffix, takes: projected, mistake: wrong reference)',
+  'komga (mistake: wrong reference); kometa (workload: no replicas, mistake: wrong target)',
+  'grafana (reads: extract, workload: Recreate, event: added pod, mistake: kv put, timing: after)',
 ].map((line, at) => ({ namespace: namespaceOf(1000 + at), apps: line.split(';').map(parseApp) }));
 
 test('every rule holds for a fixed sample of generated apps', async () => {

@@ -11,6 +11,8 @@ export interface Fact {
   readonly stale?: StaleContainer;
   /** A key whose value a template leaves out. */
   readonly omitted?: string;
+  /** A key that a command changes. */
+  readonly written?: string;
 }
 
 interface BlindSpot {
@@ -51,8 +53,11 @@ export const blindSpots: readonly BlindSpot[] = [
       lack?.isStuck !== true && (app.reads === 'find' || (lack?.key !== undefined && hasUnnamedKeys(app))),
   },
   {
-    sentence: 'A consumed template line whose key is extracted, or that is inside a URL',
-    hides: ({ omitted, app }) => omitted !== undefined && hasUnclearGap(app),
+    sentence:
+      "A template line that was removed, or one that Helm consumed in a URL or for an extracted key. A running pod may still have that line's old value.",
+    hides: ({ omitted, app, truth }) =>
+      omitted !== undefined &&
+      (hasUnclearGap(app) || (app.mistake === 'dropped key' && truth.lacks.length === 0)),
   },
   {
     sentence:
@@ -65,12 +70,16 @@ export const blindSpots: readonly BlindSpot[] = [
   },
   {
     sentence:
-      'Pods that get the value through Helm values, Flux substitution, a ClusterGenerator, the `webhook` provider, or a Vault Agent in an unsupported workload',
+      'Pods that get the value through Helm values, Flux substitution, a ClusterGenerator, the `webhook` provider, a Vault Agent in an unsupported workload, or Reflector or kubernetes-replicator annotations that are only on the Secret',
     hides: isNotGenerated,
   },
   {
-    sentence: 'Reflector or kubernetes-replicator annotations that are only on the Secret',
-    hides: isNotGenerated,
+    sentence: 'Which of two paths supplies a key despite a `rewrite`. The bot asks you.',
+    hides: ({ written, app }) =>
+      written === 'SESSION_SECRET' &&
+      app.reads === 'several paths' &&
+      app.mistake === 'renamed key' &&
+      app.template === 'none',
   },
   { sentence: 'A node whose clock is wrong', hides: isNotGenerated },
 ];

@@ -50,7 +50,7 @@ function isRefusal({ text, state }: Message): boolean {
 /** Changing a healthy app's key is green, and asks nothing about the manifests, except about a mounted file. */
 export function ruleD({ app, first, last, action, ending }: Story): readonly string[] {
   if (action === undefined || app.newValue === 'bad' || !isHealthy(app, first.truth)) return [];
-  if (!canKnow({ app, truth: first.truth })) return [];
+  if (!canKnow({ app, truth: first.truth, written: app.key })) return [];
   const { questions, result } = action;
   const isGreen = result.state === 'success';
   // The other store may have the leaked value, so a person closes that leak.
@@ -77,10 +77,14 @@ export function ruleE({ app, first, last, action, ending }: Story): readonly str
   } as const;
   const lacks = truth.lacks.length > 0 ? truth.lacks : [own];
   if (!lacks.some((lack) => canKnow({ app, truth, lack }))) return [];
-  const hadValue = first.truth.isServing && !first.truth.undelivered.includes(app.key);
+  // A CronJob counts as serving even if none of its pods has ever started.
+  const hasRun = first.truth.isServing && (app.workload !== 'CronJob' || first.truth.lacks.length === 0);
+  const hadValue = hasRun && !first.truth.undelivered.includes(app.key);
+  const hasLostLine = ['dropped key', 'consumed line'].includes(app.mistake) && truth.lacks.length === 0;
+  const omitted = hasLostLine && truth.undelivered.includes(app.key) ? app.key : undefined;
   return found({
     [`${app.action} is green, and a container has the old value`]: truth.stale.some(
-      (stale) => stale.isRunning && stale.keys.includes(app.key) && canKnow({ app, truth, stale }),
+      (stale) => stale.isRunning && stale.keys.includes(app.key) && canKnow({ app, truth, stale, omitted }),
     ),
     [`${app.action} is green, and a pod couldn't start`]: hadValue && truth.lacks.length > 0,
     [`${app.action} is green, and the value doesn't arrive`]:

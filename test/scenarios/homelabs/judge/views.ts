@@ -34,7 +34,9 @@ export function ruleA(story: Story): readonly string[] {
     const { truth, status, list, todo, home, alerts } = look;
     if (!isHealthy(app, truth) || truth.stale.length > 0) return [];
     const names = (message) =>
-      linesAbout(message, homelab.namespace, app.name).some((line) => !isAboutOthers(story, line));
+      linesAbout(message, homelab.namespace, app.name).some(
+        (line) => !isAboutOthers(story, line) && !(sharesLeak(story, look) && line.includes('leaked')),
+      );
     return Object.entries({
       'it has an alert': alerts.some(names),
       'status is orange': isAlarming(status) && !blamesNeighbour(story, look),
@@ -56,9 +58,9 @@ function sharersOf({ homelab: { apps }, app }: Story): readonly App[] {
   return apps.filter((each) => each !== app && [each, app].every(({ reads }) => reads === 'several paths'));
 }
 
-/** A leak that a neighbour's result has left open in a shared path marks every reader of that path. */
+/** A leak that a neighbour's result has left open in a shared path concerns every reader of that path. */
 function sharesLeak(story: Story, { todo }: Look): boolean {
-  return sharersOf(story).some(({ action }) => action === 'leaked') && todo.text.includes('has leaked');
+  return sharersOf(story).some(({ action }) => action === 'leaked') && todo.text.includes('leaked');
 }
 
 /** `status` covers the other readers of a shared path. It must name the one that has a problem, but not in its title. */
@@ -118,8 +120,9 @@ export function ruleB(story: Story): readonly string[] {
       Home: about(look.home),
     });
     const cannotTell = look.status.state === 'info' && !canKnow({ app, truth: look.truth });
-    // `list` shows only its first few items, and counts the others.
-    const isCounted = mark.length > 0 && /^ +And \d+ more/m.test(look.list.text);
+    // `list` shows only its first few items, and counts the others. An app without a secret has no row to mark.
+    const isCounted =
+      (mark.length > 0 || look.truth.externalSecret === 'absent') && /^ +And \d+ more/m.test(look.list.text);
     const judged = views.filter(
       ([view]) => !(view === 'status' && cannotTell) && !(view === 'list' && isCounted),
     );

@@ -81,7 +81,7 @@ export function verifiedPods({ newPods }: ConsumerProgress, pods: readonly Pod[]
 
 export function recheckRules(
   { clock }: RecheckContext,
-  { newPods, secrets, excusedRestart: excused }: ConsumerProgress,
+  { by, newPods, secrets, excusedRestart: excused }: ConsumerProgress,
   pods: readonly Pod[],
 ): RecheckRules {
   const since = newPods?.recoveredAt ?? newPods?.since;
@@ -95,7 +95,10 @@ export function recheckRules(
     peersSwitchedAt,
     runningAt,
   };
-  const withValue = pods.filter((pod) => newPods !== undefined && isNewPod(pod, newPods));
+  // Without a restart, the old pods get the value as a file.
+  const withValue = pods.filter(
+    (pod) => newPods !== undefined && (by === 'nobody' || isNewPod(pod, newPods)),
+  );
   return { ...rules, excused, hasWorkingPod: countServing(withValue, rules) > 0 };
 }
 

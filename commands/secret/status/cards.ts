@@ -147,8 +147,10 @@ function provideActions(secret: Secret, paths: readonly PathStatus[], unmet: Inv
     ];
   const isEmpty = ({ facts, lost }: PathStatus): boolean =>
     facts.errorCode === 'vault-missing' && (lost === undefined || secret.target.skipsMissing === true);
+  const { templateInputs = [] } = secret.target;
+  const canFill = mayLackValues(secret.target) && templateInputs.length <= maxOfferedKeys;
   const actions = paths
-    .filter((each) => lacksValues(each) || (isEmpty(each) && mayLackValues(secret.target)))
+    .filter((each) => lacksValues(each) || (isEmpty(each) && canFill))
     .filter(({ missing }) => missing.length <= maxOfferedKeys)
     .map((each) => provideAction(secret, each));
   return uniqueBy(actions, ({ command }) => command.line);

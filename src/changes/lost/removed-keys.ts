@@ -4,7 +4,7 @@ import type { Call } from '../../core/async/call.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
-import type { Workloads } from '../../core/ports/workloads.ts';
+import { isDormant, type Workloads } from '../../core/ports/workloads.ts';
 import type { AddNote } from '../../core/request-notes.ts';
 import { findDataKeys } from '../../keys/answer/data-keys.ts';
 import { workloadsOfKey } from '../../keys/catalog/catalog.ts';
@@ -88,7 +88,7 @@ function takesWhole({ reads }: SyncedSecret, path: VaultPath): boolean {
   );
 }
 
-/** Whether the workload uses the key, and may have started before someone else removed it. */
+/** Whether the workload uses the key, and requires it or may have started before someone else removed it. */
 function mayStillHave(
   consumer: ObservedConsumer,
   { path, key, version = 0 }: RemovedKey,
@@ -99,6 +99,7 @@ function mayStillHave(
   if (users.length === 0 || !hasOutsideWrites(metadata, version, version + 1)) return false;
   const removal = newestVersion(path, { ...metadata, currentVersion: version + 1 });
   return (
+    (!isDormant(workload) && workload.requiredKeys?.includes(key) === true) ||
     isBehind(consumer, removal, 'no') ||
     isBehind(consumer, removal, 'unknown') ||
     reliesOnRereading(consumer, removal)

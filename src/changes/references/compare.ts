@@ -2,7 +2,7 @@
 
 import { KeyName } from '../../core/names/names.ts';
 import type { KeysAt, SecretContents, SecretSync, SyncedSecret } from '../../core/ports/secret-sync.ts';
-import { runsPods, type Workload, type Workloads } from '../../core/ports/workloads.ts';
+import { isDormant, type Workload, type Workloads } from '../../core/ports/workloads.ts';
 import type { MissingKeyCause } from '../../core/reasons/references.ts';
 import { findMissingInputs, includesKey } from '../../keys/selection/missing.ts';
 
@@ -77,10 +77,6 @@ export function findMissingIn(
 /** Only Vault's key names show whether an empty line of such a template stands for a value. */
 export function mayHideEmptiedLine({ template, reads }: SyncedSecret): boolean {
   return template !== undefined && reads.some(({ how }) => how === 'extract');
-}
-
-function isDormant({ kind, replicas, isSuspended }: Workload): boolean {
-  return replicas === 0 && (runsPods(kind) || isSuspended === true);
 }
 
 function takesKey({ uses, references }: Workload, key: string): boolean {

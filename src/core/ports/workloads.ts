@@ -175,6 +175,11 @@ export function runsPods(kind: WorkloadKind): boolean {
   return kind !== 'CronJob' && !isReconciled(kind);
 }
 
+/** Whether it is scaled to zero or suspended. */
+export function isDormant({ kind, replicas, isSuspended }: Workload): boolean {
+  return replicas === 0 && (runsPods(kind) || isSuspended === true);
+}
+
 /** Returns undefined for kinds that run pods. */
 export function reconcilerOf(kind: WorkloadKind): Reconciler | undefined {
   return isReconciled(kind) ? reconcilers[kind] : undefined;

@@ -20,6 +20,9 @@ const found = [
   'komga (target: suffix, policy: Merge); kometa (target: suffix, takes: projected, mistake: wrong reference)',
   'komga (mistake: wrong reference); kometa (workload: no replicas, mistake: wrong target)',
   'grafana (reads: extract, workload: Recreate, event: added pod, mistake: kv put, timing: after)',
+  'radarr (reads: extract, takes: projected, restarts: by Reloader, mistake: kv put, timing: after)',
+  'komga (reads: several paths, template: renamed, takes: over 100 references, mistake: path typo)',
+  'lidarr (takes: items, event: added pod exits once, action: rotate, files: read again)',
 ].map((line, at) => ({ namespace: namespaceOf(1000 + at), apps: line.split(';').map(parseApp) }));
 
 test('every rule holds for a fixed sample of generated apps', async () => {

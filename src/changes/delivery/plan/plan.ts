@@ -64,7 +64,7 @@ export async function previewDelivery(
   recipients: Recipients,
   rules: DeliveryRules,
 ): Promise<DeliveryState> {
-  const { mode, isOtherLogin, isPassword = false, locksOutOldPods, isAccepted, maySync = () => true } = rules;
+  const { mode, isOtherLogin, isPassword, locksOutOldPods, isAccepted, maySync = () => true } = rules;
   const { permissions, actor } = context;
   const { databases, updateBlockerOf, doubtAbout, unloaded = [] } = recipients;
   const readers = readersToSync(recipients, rules);
@@ -107,7 +107,7 @@ export async function previewDelivery(
     databaseUsers,
     consumers: await withTurnNotes(context, planned, locksOutOldPods === true || databaseUsers.length > 0),
     ...(allOthers.length > 0 && { others: [...allOthers] }),
-    ...planClusters(context, isPassword),
+    ...planClusters(context, isPassword === true),
     ...(locksOutOldPods && { locksOutOldPods }),
     ...timeLimitsOf(context, isAccepted),
   };

@@ -86,8 +86,9 @@ export async function planTurns(
 
 /** A pod that runs but isn't ready may be waiting for the other workloads. */
 function usesUpBudget({ reason, mark }: ConsumerProgress): boolean {
-  if (reason?.code === 'still-rolling-out') return true;
-  if (reason?.code === 'rollout-replaced') return reason.serving === 0;
+  if (reason === undefined) return false;
+  if (reason.code === 'still-rolling-out') return true;
+  if (reason.code === 'rollout-replaced') return reason.serving === 0;
   if (!isFailure(reason)) return false;
   // A sync repeats a restart that has failed, with the same mark, and must get past it to those that were held back.
   const isRepeated = mark !== undefined && reason.before === 'failing';

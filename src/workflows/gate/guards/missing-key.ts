@@ -24,7 +24,7 @@ interface MissingKeys extends Omit<KeysAfterWrites, 'keysAt'> {
 }
 
 export async function missingKey(change: Change, context: Context): Promise<readonly GuardFinding[]> {
-  const { missing, error, isDenied } = await findMissingKeys(change, context);
+  const { missing, error, isDenied } = await findKeysThatWorkloadsLack(change, context);
   const found = missing.map(
     ({ subject, holder }): GuardFinding => ({
       code: 'key-not-delivered',
@@ -43,7 +43,7 @@ export async function missingKey(change: Change, context: Context): Promise<read
     : [...found, { code: 'keys-unchecked', subject: '', names: [problem] }];
 }
 
-export async function findMissingKeys(change: Change, context: Context): Promise<MissingKeys> {
+export async function findKeysThatWorkloadsLack(change: Change, context: Context): Promise<MissingKeys> {
   const unreached = change.writes
     .filter(({ isDone, how }) => !isDone && how !== 'restore')
     .map(({ path, generated, entered }) =>

@@ -31,7 +31,7 @@ import { assertNoRefusal, RefusalError } from '../../../keys/refusals/refusal-er
 import { issuerEntriesAt, type WorkerPort } from '../../../keys/selection/issuer-entries.ts';
 import { pathStateOf } from '../../../keys/state/path.ts';
 import { keyStatesOf, setupOf } from '../../../keys/state/read.ts';
-import { findMissingKeys } from '../../gate/guards/missing-key.ts';
+import { findKeysThatWorkloadsLack } from '../../gate/guards/missing-key.ts';
 import type { BatchResult, RotationRequest } from '../kinds/definition.ts';
 import { batchKindFor } from '../kinds/kinds.ts';
 import type { PlannedRotation } from './running.ts';
@@ -157,7 +157,10 @@ export async function planScheduledItem(
     throw new RefusalError({ code: 'restart-held', target }, `rotating ${target}`);
   if (planned.state.consumers.some(isStuckServer))
     throw new RefusalError({ code: 'server-not-restartable', target }, `rotating ${target}`);
-  const { missing, error } = await findMissingKeys(changeOf(planned.kind.operation, planned.state), context);
+  const { missing, error } = await findKeysThatWorkloadsLack(
+    changeOf(planned.kind.operation, planned.state),
+    context,
+  );
   const [lacking] = missing;
   if (lacking !== undefined)
     throw new RefusalError(

@@ -77,7 +77,7 @@ test.each(['rotate', 'sync'])('a script’s %s is unverified, and names a missin
   situations.missingKey(world);
   const { lines, state } = await world.ask(await world.line());
   expect(state).toBe('warning');
-  expect(lines.join().match(/DROPPED/g)).toHaveLength(1);
+  expect(JSON.stringify(lines).match(/DROPPED/g)).toHaveLength(1);
 });
 
 test.each(['vault-unreachable', 'vault-denied'])('a restart asks if %s hides a needed key', async (code) => {

@@ -69,11 +69,13 @@ function applyTemplate(summary: SecretSummary, values: TracedValue): SecretConte
 /** What Helm leaves of a template line whose braces weren't escaped, in `data` or in a YAML map. */
 const emptyLine = /^(?:[\w.-]+:\s)?\s*(?:""\s*|''\s*)?$/;
 
-/** The same inside a file or a URL, as in `token: ""` or `user:@host`. */
-const anyGap = /: (?:""|'')?$|:@/m;
-
-/** Base64 can end in `=` too, so that only counts after the name of a value. */
-const namedGap = /([\w.-]{1,253})(?:=|: )(?:""|'')?$/gm;
+/** The same inside a file or a URL, as in `token: ""` or `user:@host`. Base64 can end in `=` too, so that needs the name. */
+function hasGap(text: string, inputs: readonly string[]): boolean {
+  const assigned = [...text.matchAll(/([\w.-]{1,253})=(?:""|'')?$/gm)].map(([, name = '']) =>
+    name.toLowerCase(),
+  );
+  return /: (?:""|'')?$|:@/m.test(text) || inputs.some((name) => assigned.includes(name.toLowerCase()));
+}
 
 /** An empty line may be deliberate, unless a value of its name is read, or one that is read by name is never used. */
 function findEmptied(
@@ -84,23 +86,19 @@ function findEmptied(
 ): SecretContents['emptied'] {
   const empty = namesOf(data).filter((key) => emptyLine.test(data.fields?.get(key)?.text ?? '…'));
   if (ignoresValues) return { keys: empty.length > 0 ? empty : namesOf(data), inputs: readKeys };
-  const textOf = (key: string): string => templateTexts?.data[key] ?? '';
-  const gapsIn = (key: string): readonly string[] =>
-    (empty.includes(key) ? [key] : [...textOf(key).matchAll(namedGap)].map(([, name = '']) => name)).map(
-      lettersOf,
-    );
-  const isUnused = (name: string): boolean => used?.includes(name) === false && !empty.includes(name);
-  const byName = references
+  const inputs = references
     .flatMap((each) => (each.how === 'data' ? (each.secretKey ?? []) : []))
-    .filter(isUnused);
-  const gaps = new Set(namesOf(data).flatMap(gapsIn));
-  const named = readKeys.filter((name) => isUnused(name) && gaps.has(lettersOf(name)));
-  const isEmptied = (key: string): boolean =>
-    named.some((name) => gapsIn(key).includes(lettersOf(name))) ||
-    (byName.length > 0
-      ? empty.includes(key) || anyGap.test(textOf(key))
-      : empty.includes(key) && readKeys.includes(key));
-  return { keys: namesOf(data).filter(isEmptied), inputs: [...byName, ...named] };
+    .filter((name) => used?.includes(name) === false && !empty.includes(name));
+  const namesakesOf = (key: string): readonly string[] =>
+    readKeys.filter(
+      (name) => name === key || (used?.includes(name) === false && lettersOf(name) === lettersOf(key)),
+    );
+  if (inputs.length === 0)
+    return { keys: empty.filter((key) => namesakesOf(key).length > 0), inputs: empty.flatMap(namesakesOf) };
+  const keys = namesOf(data).filter(
+    (key) => empty.includes(key) || hasGap(templateTexts?.data[key] ?? '', inputs),
+  );
+  return { keys, inputs };
 }
 
 function namesOf({ fields }: TracedValue): readonly string[] {

@@ -54,7 +54,7 @@ export const blindSpots: readonly BlindSpot[] = [
   },
   {
     sentence:
-      "A template line that was removed, or one that Helm consumed in a URL or for an extracted key. A running pod may still have that line's old value.",
+      "A template line that was removed, or one that Helm consumed in a URL, or in a file or under another name if its key is extracted. A running pod may still have that line's old value.",
     hides: ({ omitted, app, truth }) =>
       omitted !== undefined &&
       (hasUnclearGap(app) || (app.mistake === 'dropped key' && truth.lacks.length === 0)),

@@ -259,8 +259,7 @@ test.each<[string, object, object, string[]]>([
   ['a renamed key', byName({ ...used, APP_OLD: '' }), wholeSecret, ['APP_OLD emptied']],
   ['an extracted key', extracted({ ...used, OLD: '' }), wholeSecret, ['OLD emptied']],
   ['an extracted key in another spelling', extracted({ ...used, old: '' }), wholeSecret, ['old emptied']],
-  ['its line of a file', extracted({ file: 'old: \nused: {{ .USED }}' }), wholeSecret, ['file emptied']],
-  ['another line of that file', extracted({ file: 'proxy: \nused: {{ .USED }}' }), wholeSecret, []],
+  ['a file’s setting of that name', extracted({ file: 'old: \nused: {{ .USED }}' }), wholeSecret, []],
   ['a spelling of a key that it uses', extracted({ ...used, used: '' }), wholeSecret, []],
   [
     'a key of a YAML map',

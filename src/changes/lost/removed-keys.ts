@@ -12,7 +12,7 @@ import type { Dated } from '../../keys/metadata/dates.ts';
 import { hasOutsideWrites } from '../../keys/metadata/values/records.ts';
 import { includesKey } from '../../keys/selection/missing.ts';
 import type { UsagePorts } from '../../keys/selection/names-in-use.ts';
-import { type FormerKey, readFormerKeys } from '../../keys/selection/removed.ts';
+import { type FormerKey, isExtractedAs, readFormerKeys } from '../../keys/selection/removed.ts';
 import { type ObservedConsumer, observeConsumers } from '../delivery/observe-pods.ts';
 import { newestVersion } from '../holders/newest-value.ts';
 import { isBehind, reliesOnRereading } from '../holders/workload-values.ts';
@@ -97,9 +97,12 @@ function mayStillHave(
   const { reader, workload } = consumer;
   const users = workloadsOfKey({ path, key, readers: [reader] }, { workloadsUsing: () => [workload] });
   if (users.length === 0 || !hasOutsideWrites(metadata, version, version + 1)) return false;
+  const required = [workload.requiredKeys, workload.subPaths?.map((each) => each.key)].flatMap(
+    (each) => each ?? [],
+  );
   const removal = newestVersion(path, { ...metadata, currentVersion: version + 1 });
   return (
-    (!isDormant(workload) && workload.requiredKeys?.includes(key) === true) ||
+    (!isDormant(workload) && isExtractedAs(reader, key, required)) ||
     isBehind(consumer, removal, 'no') ||
     isBehind(consumer, removal, 'unknown') ||
     reliesOnRereading(consumer, removal)

@@ -1,6 +1,7 @@
 /** Compares the key names of a path's versions since its last delivery. */
 
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Dated } from '../metadata/dates.ts';
 import { markedEncryptionKeys } from '../metadata/locations.ts';
 import { hasOutsideWrites } from '../metadata/values/records.ts';
@@ -13,6 +14,11 @@ export interface FormerKey {
   readonly key: KeyName;
   /** The newest readable version that has it, if any. */
   readonly version: number | undefined;
+}
+
+/** Whether the ExternalSecret would extract the key under one of these names. */
+export function isExtractedAs({ reads }: SyncedSecret, key: KeyName, names: readonly string[]): boolean {
+  return reads.some(({ prefix = '' }) => names.includes(prefix + key));
 }
 
 const maxVersionsCompared = 10;

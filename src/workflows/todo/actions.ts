@@ -2,10 +2,11 @@
 
 import { botCommand, type SuggestedArguments } from '../../core/cards/bot-command.ts';
 import type { Action } from '../../core/cards/card.ts';
-import { type Actor, namespaceOf, type VaultPath } from '../../core/names/names.ts';
+import { type Actor, formatObjectName, namespaceOf, type VaultPath } from '../../core/names/names.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { Permission, Permissions } from '../../engine/permissions/permissions.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
+import { isFailingSecret } from '../../keys/selection/missing.ts';
 import type { WorkItem } from './items.ts';
 import { isFutilePolicy } from './obstacles.ts';
 import { distinctProblems } from './problems.ts';
@@ -193,8 +194,11 @@ const longerNames: readonly ((item: WorkItem) => string)[] = [
   (item) => `${item.version === undefined ? '' : `v${item.version} of `}${workSubject(item)}`,
 ];
 
-/** `status` can't show what belongs to no secret, and only a commit repairs it. */
-function hasButton({ next, readers }: WorkItem): boolean {
+/** `status` can't show what belongs to no secret. A failing ExternalSecret has its own item, and must be repaired before a sync. */
+function hasButton(item: WorkItem): boolean {
+  const { next, readers, target } = item;
+  if (nextStepOf(item) === nextSteps.sync)
+    return !readers.some((each) => formatObjectName(each) === target && isFailingSecret(each));
   return next !== 'inspect' || readers.length > 0;
 }
 

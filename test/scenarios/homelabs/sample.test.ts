@@ -19,10 +19,12 @@ const found = [
   'wiki (action: rotate, event: added pod exits once); grafana (reads: extract, takes: subPath, mistake: kv put)',
   'komga (target: suffix, policy: Merge); kometa (target: suffix, takes: projected, mistake: wrong reference)',
   'komga (mistake: wrong reference); kometa (workload: no replicas, mistake: wrong target)',
-  'grafana (reads: extract, workload: Recreate, event: added pod, mistake: kv put, timing: after)',
+  'grafana (reads: rewrite with a prefix, workload: Recreate, event: added pod, mistake: kv put, timing: after)',
   'radarr (reads: extract, takes: projected, restarts: by Reloader, mistake: kv put, timing: after)',
   'komga (reads: several paths, template: renamed, takes: over 100 references, mistake: path typo)',
   'lidarr (takes: items, event: added pod exits once, action: rotate, files: read again)',
+  'mealie (reads: extract, takes: subPath, restarts: by Reloader, mistake: kv put, timing: after)',
+  'wiki (reads: several paths, template: renamed, mistake: path typo, timing: after, action: leaked)',
 ].map((line, at) => ({ namespace: namespaceOf(1000 + at), apps: line.split(';').map(parseApp) }));
 
 test('every rule holds for a fixed sample of generated apps', async () => {

@@ -29,8 +29,9 @@ function hasUnnamedKeys({ policy, reads, template }: App): boolean {
 }
 
 /** A template that uses no value at all is clear. */
-function hasUnclearGap({ mistake, reads, template }: App): boolean {
-  return mistake !== 'consumed template' && (reads !== 'data' || template === 'url');
+function hasUnclearGap({ mistake, reads, template, takes }: App): boolean {
+  const isLongFile = template.startsWith('file') && takes === 'over 100 references';
+  return mistake !== 'consumed template' && (reads !== 'data' || isLongFile || template === 'url');
 }
 
 export const blindSpots: readonly BlindSpot[] = [
@@ -54,10 +55,11 @@ export const blindSpots: readonly BlindSpot[] = [
   },
   {
     sentence:
-      "A template line that was removed, or one that Helm consumed in a URL, or in a file or under another name if its key is extracted. A running pod may still have that line's old value.",
+      'A key that a manifest has dropped or renamed, unless a workload requires it. Also a template line that Helm consumed in a URL or a long file, or for an extracted key in any file or under another name. A running pod may still have the old value.',
     hides: ({ omitted, app, truth }) =>
       omitted !== undefined &&
-      (hasUnclearGap(app) || (app.mistake === 'dropped key' && truth.lacks.length === 0)),
+      (hasUnclearGap(app) ||
+        (['dropped key', 'renamed key'].includes(app.mistake) && truth.lacks.length === 0)),
   },
   {
     sentence:

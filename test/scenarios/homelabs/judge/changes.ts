@@ -1,11 +1,13 @@
 /** Rules C to F, which judge an action, and the advice that a user gets. */
 
 import { secretNameOf } from '../generate/secret.ts';
+import type { App } from '../generate/variants.ts';
 import type { Message } from '../run/chat.ts';
 import type { Story } from '../run/play.ts';
 import { canKnow } from './blind-spots.ts';
 import { isAlarming, linesAbout, linesOf, namesSecret } from './text.ts';
-import { isDormant, isHealthy } from './views.ts';
+import type { Truth } from './truth.ts';
+import { isDormant, isHealthy, sharersOf } from './views.ts';
 
 function found(faults: Readonly<Record<string, boolean>>): readonly string[] {
   return Object.keys(faults).filter((fault) => faults[fault]);
@@ -47,8 +49,19 @@ function isRefusal({ text, state }: Message): boolean {
   return state !== 'success' && (/^\W*Can’t /.test(text) || text.includes('Nothing was changed'));
 }
 
+/** No workload reads a key that was renamed under a dormant one, and a shared path's leak also depends on the neighbour, which the result must name. */
+function mayLeaveLeakOpen(story: Story): boolean {
+  const { app, action } = story;
+  const blamesNeighbour = sharersOf(story).some(
+    (each) =>
+      (each.mistake !== 'none' || each.action !== 'none') && action?.result.text.includes(`/${each.name}`),
+  );
+  return app.action === 'leaked' && (app.mistake === 'renamed key' || blamesNeighbour);
+}
+
 /** Changing a healthy app's key is green, and asks nothing about the manifests, except about a mounted file. */
-export function ruleD({ app, first, last, action, ending }: Story): readonly string[] {
+export function ruleD(story: Story): readonly string[] {
+  const { app, first, last, action, ending } = story;
   if (action === undefined || app.newValue === 'bad' || !isHealthy(app, first.truth)) return [];
   if (!canKnow({ app, truth: first.truth, written: app.key })) return [];
   const { questions, result } = action;
@@ -57,11 +70,27 @@ export function ruleD({ app, first, last, action, ending }: Story): readonly str
   if (app.action === 'leaked' && app.reads === 'second store')
     return found({ 'a leak is closed, although another store may override its key': isGreen });
   return found({
-    [`${app.action} isn't green`]: !isGreen,
+    [`${app.action} isn't green`]: !isGreen && !mayLeaveLeakOpen(story),
     [`${app.action} asks about the manifests`]: questions.some(isAlarming),
     'a green result is taken back, although the app is healthy':
       isGreen && ending.some(isAlarming) && last !== undefined && isHealthy(app, last.truth),
   });
+}
+
+function isInUse(app: App, { isServing, externalSecret }: Truth): boolean {
+  return isServing && !isDormant(app) && (externalSecret === 'ready' || app.timing === 'after');
+}
+
+/** A CronJob counts as serving even if none of its pods has ever started. */
+function hadValue({ workload, key }: App, { isServing, lacks, undelivered }: Truth): boolean {
+  return isServing && (workload !== 'CronJob' || lacks.length === 0) && !undelivered.includes(key);
+}
+
+/** Whether a manifest has taken the key away from a workload that doesn't require it. */
+function isOmitted({ mistake, key, reference }: App, { lacks, undelivered }: Truth): boolean {
+  if (lacks.length > 0) return false;
+  if (mistake === 'renamed key') return reference === 'optional';
+  return ['dropped key', 'consumed line'].includes(mistake) && undelivered.includes(key);
 }
 
 /** After a green result, no running container has the old value, and each that had it can start with the new one. */
@@ -77,19 +106,15 @@ export function ruleE({ app, first, last, action, ending }: Story): readonly str
   } as const;
   const lacks = truth.lacks.length > 0 ? truth.lacks : [own];
   if (!lacks.some((lack) => canKnow({ app, truth, lack }))) return [];
-  // A CronJob counts as serving even if none of its pods has ever started.
-  const hasRun = first.truth.isServing && (app.workload !== 'CronJob' || first.truth.lacks.length === 0);
-  const hadValue = hasRun && !first.truth.undelivered.includes(app.key);
-  const hasLostLine = ['dropped key', 'consumed line'].includes(app.mistake) && truth.lacks.length === 0;
-  const omitted = hasLostLine && truth.undelivered.includes(app.key) ? app.key : undefined;
+  const omitted = isOmitted(app, truth) ? app.key : undefined;
   return found({
     [`${app.action} is green, and a container has the old value`]: truth.stale.some(
       (stale) => stale.isRunning && stale.keys.includes(app.key) && canKnow({ app, truth, stale, omitted }),
     ),
-    [`${app.action} is green, and a pod couldn't start`]: hadValue && truth.lacks.length > 0,
+    [`${app.action} is green, and a pod couldn't start`]:
+      hadValue(app, first.truth) && truth.lacks.length > 0,
     [`${app.action} is green, and the value doesn't arrive`]:
-      first.truth.isServing &&
-      !isDormant(app) &&
+      isInUse(app, first.truth) &&
       truth.undelivered.includes(app.key) &&
       canKnow({ app, truth, omitted: app.key }),
     'the app is down, and its result stays green without a word':

@@ -35,7 +35,8 @@ export function ruleA(story: Story): readonly string[] {
     if (!isHealthy(app, truth) || truth.stale.length > 0) return [];
     const names = (message) =>
       linesAbout(message, homelab.namespace, app.name).some(
-        (line) => !isAboutOthers(story, line) && !(sharesLeak(story, look) && line.includes('leaked')),
+        (line) =>
+          !isAboutOthers(story, line) && !(sharesLeak(story, look) && /leaked|been verified/.test(line)),
       );
     return Object.entries({
       'it has an alert': alerts.some(names),
@@ -54,7 +55,7 @@ function isAboutOthers({ homelab: { namespace, apps }, app }: Story, line: strin
   return subject !== app.name && apps.some(({ name }) => name === subject);
 }
 
-function sharersOf({ homelab: { apps }, app }: Story): readonly App[] {
+export function sharersOf({ homelab: { apps }, app }: Story): readonly App[] {
   return apps.filter((each) => each !== app && [each, app].every(({ reads }) => reads === 'several paths'));
 }
 
@@ -136,7 +137,10 @@ export function ruleB(story: Story): readonly string[] {
 /** Where `status` knows that pods missed a change in Vault, the other views offer a sync. */
 function oldPodFaults({ app }: Story, { truth, status, list, todo, home }: Look): readonly string[] {
   const isOld =
-    app.action === 'write in Vault' && serves(app) && isHealthy(app, truth) && truth.stale.length > 0;
+    app.action === 'write in Vault' &&
+    serves(app) &&
+    isHealthy(app, truth) &&
+    truth.stale.some((stale) => canKnow({ app, truth, stale }));
   if (!isOld || !isAlarming(status)) return [];
   const silent = Object.entries({ list, todo, Home: home }).filter(([, { text }]) => !text.includes('[Sync'));
   return silent.length === 0 ? [] : [`old pods get no Sync in ${silent.map(([view]) => view).join(', ')}`];

@@ -1,6 +1,7 @@
 /** Turns the keys that workloads lack into entries of an inventory. */
 
 import type { Call } from '../../core/async/call.ts';
+import { lettersOf } from '../../core/closest-match.ts';
 import { formatObjectName, type KeyName, type ObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { KeysAt, SecretSync, VaultWrite } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
@@ -88,7 +89,8 @@ function keysWithOldValue(
     const isOther = cause === 'not-in-vault' || [...readKeys, ...(keysAt(path) ?? [])].includes(key);
     return !isOther && supplied.length > 0 && workload.ready > 0;
   };
-  return keys.filter((key) => [...written, ...supplied].includes(key) || mayHoldValue(key));
+  const spellings = new Set([...written, ...supplied].map(lettersOf));
+  return keys.filter((key) => spellings.has(lettersOf(key)) || mayHoldValue(key));
 }
 
 /** Their pods may have the old value, from an earlier spec. */

@@ -298,6 +298,7 @@ const renamedFile = byName({ 'config.yml': '{{ .OLD }}{{ .USED }}' });
 test.each<[string, object, string, number, number]>([
   ['a file that the template has renamed', renamedFile, 'config.yaml', 1, 1],
   ['that file, without a ready pod', renamedFile, 'config.yaml', 0, 0],
+  ['another spelling of the key, without a ready pod', byName(used), 'old', 0, 1],
   ['a file that the template has dropped, with the value', byName(used), 'config.yaml', 1, 1],
   ['another value that the template leaves out', renamedFile, 'USED', 1, 0],
   ['a key that Vault lacks', extract(), 'NEW', 1, 0],

@@ -223,7 +223,7 @@ function listerOf(ofFeatures: readonly TodoSource[], now: number): Lister {
 function itemOf(subject: Subject, metadata: StoredEntries, kind: WorkKind, found: WorkFinding): WorkItem {
   const { path, role, readers, failure, facts } = subject;
   const location = facts?.keys.find(({ key }) => key === found.key)?.location;
-  const target = subject.target ?? targetOf(subject, found.key);
+  const target = subject.target ?? targetOf(subject, found.key, kind === 'undelivered');
   return {
     kind,
     path,

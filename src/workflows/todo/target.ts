@@ -6,15 +6,21 @@ import { formatObjectName } from '../../core/names/names.ts';
 import { keepsPodsRunning } from '../../core/reasons/workloads.ts';
 import { maySupply } from '../../engine/permissions/visible-secrets.ts';
 import { preferredReader } from '../../keys/catalog/metadata-cache.ts';
+import { isFailingSecret } from '../../keys/selection/missing.ts';
 import type { LocatedFinding, Subject } from './item.ts';
 
-/** Prefers an ExternalSecret that fetches the key. */
-export function targetOf({ path = '', readers, facts }: Subject, name: string | undefined): string {
+/** Prefers an ExternalSecret that fetches the key. For an unfinished delivery, it then prefers one that fails. */
+export function targetOf(
+  { path = '', readers, facts }: Subject,
+  name: string | undefined,
+  isUndelivered?: boolean,
+): string {
   const key = [...(facts?.keys ?? []), ...(facts?.formerKeys ?? [])].find((each) => each.key === name)?.key;
   const fetching = readers.filter(
     ({ reads }) => key && reads.some((read) => read.path === path && maySupply(read, key)),
   );
-  const candidates = fetching.length > 0 ? fetching : readers;
+  const failing = isUndelivered ? readers.filter(isFailingSecret) : [];
+  const candidates = [fetching, failing].find(({ length }) => length > 0) ?? readers;
   // A name with a cluster would limit a command to that cluster.
   const isShared = new Set(readers.map((each) => locate(noFocus, each).cluster)).size > 1;
   return preferredReader({ path, names: candidates.map(isShared ? formatPlainName : formatObjectName) });

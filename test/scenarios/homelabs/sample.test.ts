@@ -25,6 +25,7 @@ const found = [
   'lidarr (takes: items, event: added pod exits once, action: rotate, files: read again)',
   'mealie (reads: extract, takes: subPath, restarts: by Reloader, mistake: kv put, timing: after)',
   'wiki (reads: several paths, template: renamed, mistake: path typo, timing: after, action: leaked)',
+  'komga (reads: several paths); mealie (reads: several paths, mistake: path typo, timing: after, action: rotate)',
 ].map((line, at) => ({ namespace: namespaceOf(1000 + at), apps: line.split(';').map(parseApp) }));
 
 test('every rule holds for a fixed sample of generated apps', async () => {

@@ -35,14 +35,13 @@ export function ruleA(story: Story): readonly string[] {
     if (!isHealthy(app, truth) || truth.stale.length > 0) return [];
     const names = (message) =>
       linesAbout(message, homelab.namespace, app.name).some(
-        (line) =>
-          !isAboutOthers(story, line) && !(sharesLeak(story, look) && /leaked|been verified/.test(line)),
+        (line) => !isAboutOthers(story, line) && !(sharesLeak(story, look) && line.includes('leaked')),
       );
     return Object.entries({
       'it has an alert': alerts.some(names),
       'status is orange': isAlarming(status) && !blamesNeighbour(story, look),
       'list marks it':
-        names(list) || (isMarked(list, homelab.namespace, app.name) && !sharesLeak(story, look)),
+        names(list) || (isMarked(list, homelab.namespace, app.name) && !sharesChange(story, look)),
       'todo has an item': names(todo),
       'Home has a task': names(home),
     }).flatMap(([fault, isFound]) => (isFound ? fault : []));
@@ -62,6 +61,13 @@ export function sharersOf({ homelab: { apps }, app }: Story): readonly App[] {
 /** A leak that a neighbour's result has left open in a shared path concerns every reader of that path. */
 function sharesLeak(story: Story, { todo }: Look): boolean {
   return sharersOf(story).some(({ action }) => action === 'leaked') && todo.text.includes('leaked');
+}
+
+/** So does a neighbour's unverified version of that path, but only by a mark in `list`. */
+function sharesChange(story: Story, look: Look): boolean {
+  const isOpen = ({ name }: App): boolean =>
+    look.todo.text.includes(`Sync ${story.homelab.namespace}/${name}:`);
+  return sharesLeak(story, look) || sharersOf(story).some(isOpen);
 }
 
 /** `status` covers the other readers of a shared path. It must name the one that has a problem, but not in its title. */

@@ -161,7 +161,10 @@ class Player {
       ...last.alerts.filter(({ text }) => own.test(text.split('\n')[0])).map((each) => [this.#alerts, each]),
       ...[...ending.slice(0, 1), last.status].map((each) => [this.#chat, each]),
     ].flatMap(([chat, message]) => message.buttons.map((label) => ({ chat, message, label })));
-    const change = offers.find(({ label }) => /^(Sync|Undo|Restart|Provide)/.test(label));
+    const change = offers
+      // Nothing is repaired here, so a sync that the message offers for after the repair has to wait.
+      .filter(({ label, message }) => label !== 'Sync' || !message.text.includes('After you fix the problem'))
+      .find(({ label }) => /^(Sync|Undo|Restart|Provide)/.test(label));
     return change === undefined ? [] : [await change.chat.press(change.message, change.label)];
   }
 

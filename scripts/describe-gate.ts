@@ -22,7 +22,8 @@ const findings: Readonly<Record<FindingCode, string>> = {
   'removed-other-key': 'An app would restart without another removed key',
   'key-not-delivered':
     'A workload that is restarted, or whose Secret changes, [lacks a key](verification.md#keys-that-a-workload-needs). The schedule skips that rotation.',
-  'keys-unchecked': 'The bot couldn’t check for that',
+  'keys-unchecked':
+    'The bot couldn’t check for that. The schedule waits out a Vault outage, but not a denial.',
   'last-copies-unchecked': 'The bot couldn’t check for lost values',
   'leaked-before': 'A key is entered again while its leak is open',
   'former-path': 'A path that nothing reads has a similar name, and keys that a new ExternalSecret lacks',

@@ -374,7 +374,7 @@ export function statusCard(
     ],
     actions: [
       ...provideActions(secret, paths, unmet),
-      ...(readers.every(hasNeverSynced) || missing.length > 0 ? [] : syncActions(name, whole, unmet)),
+      ...(readers.every(hasNeverSynced) || paths.some(preventsSync) ? [] : syncActions(name, whole, unmet)),
       { label: 'Show usage', command: botCommand('secret uses', { target: name }) },
       { label: 'History', command: botCommand('secret history', { target: name }) },
     ],
@@ -386,6 +386,10 @@ function withoutSecret(readers: readonly SyncedSecret[]): Parameters<typeof reas
   return readers
     .filter((each) => !isNotReady(each) && !hasSecret(each))
     .map((each) => ({ name: `ExternalSecret ${formatObjectName(each)}`, reason: each.unverifiable[0] }));
+}
+
+function preventsSync({ facts, missing, lost }: PathStatus): boolean {
+  return facts.errorCode === 'vault-missing' || missing.length > 0 || (lost?.lines.length ?? 0) > 0;
 }
 
 function syncActions(target: string, { outcome }: Verdict, unmet: Inventory): readonly Action[] {

@@ -77,13 +77,19 @@ export function ruleD(story: Story): readonly string[] {
   });
 }
 
-function isInUse(app: App, { isServing, externalSecret }: Truth): boolean {
-  return isServing && !isDormant(app) && (externalSecret === 'ready' || app.timing === 'after');
+/** A CronJob counts as serving even if none of its pods has ever started. */
+function hasRun({ workload }: App, { isServing, lacks }: Truth): boolean {
+  return isServing && (workload !== 'CronJob' || lacks.length === 0);
 }
 
-/** A CronJob counts as serving even if none of its pods has ever started. */
-function hadValue({ workload, key }: App, { isServing, lacks, undelivered }: Truth): boolean {
-  return isServing && (workload !== 'CronJob' || lacks.length === 0) && !undelivered.includes(key);
+function isInUse(app: App, truth: Truth): boolean {
+  return (
+    hasRun(app, truth) && !isDormant(app) && (truth.externalSecret === 'ready' || app.timing === 'after')
+  );
+}
+
+function hadValue(app: App, truth: Truth): boolean {
+  return hasRun(app, truth) && !truth.undelivered.includes(app.key);
 }
 
 /** Whether a manifest has taken the key away from a workload that doesn't require it. */

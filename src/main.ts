@@ -54,6 +54,7 @@ import { readOwnLoginFlags } from './interfaces/terminal/own-login.ts';
 import { openProcessOutput } from './interfaces/terminal/process-output.ts';
 import { openProgress } from './interfaces/terminal/progress.ts';
 import { openQuestions, type Questions } from './interfaces/terminal/questions.ts';
+import { QuietInput } from './interfaces/terminal/quiet-input.ts';
 import { worksReadOnly } from './interfaces/terminal/read-only-commands.ts';
 import type { TerminalStyle } from './interfaces/terminal/render-card.ts';
 import { exitCodes, reportError } from './interfaces/terminal/result.ts';
@@ -73,6 +74,7 @@ const formatCommand = createShellFormatter(commands);
 const ownFolder = join(import.meta.dirname, '..');
 const terminal = openProcessOutput(process.env, formatCommand, ownFolder);
 const { write } = terminal;
+let quietInput: QuietInput | undefined;
 
 /** Runs a command that exists only in a terminal. `options.words` holds its arguments. Returns the exit code. */
 type Handler = (options: CliOptions) => number | Promise<number>;
@@ -147,11 +149,10 @@ async function dispatch(options: CliOptions): Promise<number> {
   if (adviseOnLeak(options)) return exitCodes.failed;
   try {
     skipWasmOptimisation();
-    // A script that captures the result still has the terminal as its input.
-    const questions = questionsFor(options, new AbortController().signal, process.stdout.isTTY);
-    const chosen = await offerOwnLogin(options, { commands, questions, folder: userFolder() });
+    const chosen = offerOwnLogin(options, { commands, hasPerson: isInTerminal(), folder: userFolder() });
     const signal = abortOnStop(chosen.ownLogin === undefined ? interrupted : stoppedEarly);
     const setup = hasNoConfiguration(chosen) ? await useOwnAccess(chosen, signal) : useConfiguration(config);
+    silenceBeforeQuestions(setup, chosen);
     return await runCommand(setup, chosen, signal);
   } catch (error) {
     // Print the error as JSON for the calling script, then rethrow it so that it is also written to standard error.
@@ -169,6 +170,24 @@ function adviseOnLeak(options: CliOptions): boolean {
   const ownLogin = { yes: false, storeAddress: undefined, ...options.ownLogin, keepsNewValue: true };
   print({ ...terminal, output: 'text', style: styleFor({ ...options, ownLogin }) }, card);
   return true;
+}
+
+/** A command that asks nothing leaves the terminal alone, because it may run in the background. */
+function silenceBeforeQuestions({ promptForValues }: CliMode, { ownLogin, words }: CliOptions): void {
+  const mayAsk = promptForValues !== undefined && ownLogin?.yes === false && isInTerminal();
+  if (mayAsk && !previewRequest(commands, words).isDryRun) quietTerminal()?.silence();
+}
+
+/** A script that captures the result still has the terminal as its input. */
+function isInTerminal(): boolean {
+  return process.stdin.isTTY && process.stdout.isTTY && process.stderr.isTTY;
+}
+
+/** Returns undefined if standard input isn't a terminal. Like a terminal, it signals the whole process group. */
+function quietTerminal(): QuietInput | undefined {
+  if (process.stdin.isTTY)
+    quietInput ??= new QuietInput(process.stdin, systemClock, (signal) => process.kill(0, signal));
+  return quietInput;
 }
 
 function useConfiguration(file: string): CliMode {
@@ -196,20 +215,20 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
     ...access,
     ...ownLogin,
     output,
-    questions: questionsFor(options, signal, true),
+    questions: questionsFor(options, signal),
     runWrite,
     readValueFile: readFileOrInput,
   });
 }
 
 /** Asks on standard error, because standard output is only for the result. */
-function questionsFor(options: CliOptions, signal: AbortSignal, mayAsk: boolean): Questions {
+function questionsFor(options: CliOptions, signal: AbortSignal): Questions {
   return openQuestions({
     clock: systemClock,
     signal,
-    input: process.stdin,
+    input: quietTerminal() ?? process.stdin,
     write: terminal.writeError,
-    hasPerson: mayAsk && process.stdin.isTTY && process.stderr.isTTY,
+    hasPerson: process.stdin.isTTY && process.stderr.isTTY,
     style: styleFor(options),
     interrupted: stoppedEarly,
   });
@@ -276,8 +295,13 @@ async function loadAndWrite(
   signal: AbortSignal,
 ): Promise<number> {
   const { runWrite } = await import('./write.ts');
-  const { env, stdin: input } = process;
-  const common = { ...terminal, clock: systemClock, version, signal };
+  const { env, stdin } = process;
+  const input = quietTerminal() ?? stdin;
+  const writeError = (text: string): void => {
+    if (isInTerminal() && !words.includes('--yes')) quietTerminal()?.silence();
+    terminal.writeError(text);
+  };
+  const common = { ...terminal, writeError, clock: systemClock, version, signal };
   return runWrite({ ...common, env, input, cluster, folder: userFolder() }, words);
 }
 

@@ -132,8 +132,9 @@ export function withSourceHint(offer: Card): Card {
   return withMoreLines({ ...offer, actions: [] }, [hint]);
 }
 
-export function vendorCard({ keys, lines }: KeyAssumption): Card {
-  return { state: 'waiting', title: `${keys.join(', ')} has to come from its vendor`, lines };
+export function sourceCard({ keys, lines, revokeAt }: KeyAssumption): Card {
+  const source = revokeAt === undefined ? 'you' : 'its vendor';
+  return { state: 'waiting', title: `${keys.join(', ')} has to come from ${source}`, lines };
 }
 
 export function revocationCard({ keys, revokeAt }: KeyAssumption): Card {
@@ -155,9 +156,6 @@ export const noUndoOffered: Card = {
   state: 'warning',
   title: 'The old value has leaked, was revoked or has expired, so set a working one instead of going back',
 };
-
-export const ownLoginQuestion =
-  'Use your own kubeconfig and Vault login? You see the plan first. (--own-login skips this question.)';
 
 export function sameVaultQuestion({ address, context, store }: Assumptions): string {
   return `The cluster (${context}) reads from ${nameOfStore(store)}. Is that the same Vault as ${address}, for example through an Ingress or a port-forward?`;

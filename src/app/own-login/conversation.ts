@@ -1,6 +1,7 @@
 /** Takes a request to its end as Slack's buttons do: through its questions, and then its plan. */
 
 import { randomUUID } from 'node:crypto';
+import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Action, Card, CommandReply, KeyAssumption, Text } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { PlanStep } from '../../core/plan.ts';
@@ -12,6 +13,7 @@ import { worksWithOwnLogin } from '../../interfaces/terminal/own-login.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';
 import { worksReadOnly } from '../../interfaces/terminal/read-only-commands.ts';
 import { splitMarkup } from '../../interfaces/terminal/shell-commands.ts';
+import { assumptionIn } from '../../keys/answer/assumption.ts';
 import {
   declinedAnswer,
   guidedPlan,
@@ -20,7 +22,7 @@ import {
   refusedAnswer,
   restOfResult,
   revocationCard,
-  vendorCard,
+  sourceCard,
   withEffect,
   withMoreLines,
   withSourceHint,
@@ -258,7 +260,7 @@ function showAndAsk(
 ): Promise<Action | undefined> {
   const { questions, assumption } = conversation;
   const choices = showWithoutChoices(conversation, card);
-  if (assumption?.how === 'enter') questions.show(vendorCard(assumption));
+  if (assumption?.how === 'enter') questions.show(sourceCard(assumption));
   return chooseAmong(conversation, request, choices);
 }
 
@@ -276,7 +278,6 @@ async function chooseAmong(
   if (another !== undefined) return questions.choose(choices);
   // Pasting the vendor's value confirms the plan.
   if (assumption?.how === 'enter') return only;
-  // Someone might otherwise paste the value at this prompt, which shows it.
   const hint = name === 'secret set' && !('fromFile' in rawArgs) ? ' You enter the value next.' : '';
   return (await questions.confirm(offeredAfter ? undoQuestion : `${only.label}?${hint}`)) ? only : undefined;
 }
@@ -294,11 +295,12 @@ async function runPlan(
   shownPlan: Card,
 ): Promise<CommandReply> {
   const { gate, yes, screen, keepsNewValue } = conversation;
+  const vendors = await findVendors(conversation, request);
   await conversation.beforeChange(request);
   screen.start(shownPlan, { isEntered: request.command.name === 'secret set', keepsNewValue });
   const answer = await gate.whileOpen(() => send(conversation, confirmed));
   await offerUndo(conversation, request, answer);
-  adviseRevocation(conversation, answer);
+  adviseRevocation(conversation, vendors, answer);
   const { card, operationCard } = answer;
   if (card === undefined)
     return operationCard === undefined ? interruptedAnswer(request, gate.hasWritten) : answer;
@@ -316,11 +318,24 @@ function showChangedPlan(conversation: Conversation, request: DispatchRequest): 
   return converse({ ...conversation, assumption: kept }, { ...request, rawArgs });
 }
 
+/** `set` doesn't ask where a key comes from, but a dry run of its rotation does. */
+async function findVendors(conversation: Conversation, request: DispatchRequest): Promise<KeyAssumption[]> {
+  if (conversation.assumption !== undefined) return [conversation.assumption];
+  if (!conversation.isGuided || request.command.name !== 'secret set') return [];
+  const { target, path, properties } = request.rawArgs;
+  const replies = [properties].flat().map((key) => {
+    const args = { target, path, properties: key && [String(key)], dryRun: true } as RawArguments;
+    const command = botCommand('secret rotate', args);
+    return send(conversation, requestOf(conversation, request, { command }));
+  });
+  return (await Promise.all(replies)).flatMap((reply) => assumptionIn(reply) ?? []);
+}
+
 /** The result only has this advice, with a to-do item, if the key's metadata says that a vendor issues it. */
-function adviseRevocation({ questions, assumption }: Conversation, { operationCard }: CommandReply): void {
-  if (assumption?.how !== 'enter' || operationCard?.state !== 'success') return;
-  if (!operationCard.actions?.some(({ command }) => command.name === 'secret revoked'))
-    questions.show(revocationCard(assumption));
+function adviseRevocation({ questions }: Conversation, vendors: KeyAssumption[], reply: CommandReply): void {
+  const { state, actions = [] } = reply.operationCard ?? {};
+  if (state !== 'success' || actions.some(({ command }) => command.name === 'secret revoked')) return;
+  for (const each of vendors) if (each.revokeAt !== undefined) questions.show(revocationCard(each));
 }
 
 /** Whatever becomes of the undo, the command's result is still that its value broke an app. */

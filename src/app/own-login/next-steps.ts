@@ -10,8 +10,7 @@ import { KeyName } from '../../core/names/names.ts';
 import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';
 import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 import { typedCommand } from '../../interfaces/dispatcher/help.ts';
-import { vendorAssumption } from '../../keys/answer/assumption.ts';
-import { RefusalError } from '../../keys/refusals/refusal-error.ts';
+import { assumptionIn } from '../../keys/answer/assumption.ts';
 import { isBrokenByValue, withoutLines } from './screen.ts';
 
 /** Any other flag of `rotate` asks for something that `set` wouldn't do. */
@@ -35,11 +34,6 @@ export function findAssumed(
 /** The conversation itself remembers `--no-rollback`. */
 function argumentsOfSet({ rollback, ...args }: RawArguments): RawArguments | undefined {
   return rollback !== true && Object.keys(args).every((name) => flagsOfSet.includes(name)) ? args : undefined;
-}
-
-function assumptionIn({ assumption, refusal: error }: CommandReply): KeyAssumption | undefined {
-  if (!(error instanceof RefusalError) || error.refusal.code !== 'issued-elsewhere') return assumption;
-  return vendorAssumption(error.refusal.key, error.refusal.origin);
 }
 
 /** Returns the undo of exactly this write, if an entered value broke an app. */

@@ -19,6 +19,7 @@ const pauseMs = { oneLine: 1_000, severalLines: 3_000 };
  */
 export class LineReader {
   readonly #reader: Interface;
+  readonly #input: LineSource['input'];
   readonly #isTerminal: boolean;
   readonly #buffered: string[] = [];
   readonly #interrupted: () => Error;
@@ -29,6 +30,7 @@ export class LineReader {
   #pending: { readonly resolve: (line: string) => void; readonly reject: (error: Error) => void } | undefined;
 
   constructor({ input, write, signal }: LineSource, interrupted: () => Error) {
+    this.#input = input;
     this.#interrupted = interrupted;
     this.#isTerminal = input.isTTY === true;
     const output = new Writable({
@@ -74,6 +76,28 @@ export class LineReader {
       // The terminal echoes the line break only for visible input.
       if (this.#isHidden || !this.#isTerminal) this.#write('\n');
       this.#isHidden = false;
+    }
+  }
+
+  /** Shows the line only while it matches `answers`, because anything else may be a value. */
+  async nextAnswer(answers: RegExp): Promise<string> {
+    let shown = '';
+    const show = (line: string): void => {
+      const next = answers.test(line) ? line : '';
+      if (next !== shown) this.#write('\b \b'.repeat(shown.length) + next);
+      shown = next;
+    };
+    const echo = (): void => this.#pending && show(this.#reader.line);
+    this.#write('> ');
+    this.#isHidden = true;
+    this.#input.on('data', echo);
+    try {
+      const line = (await this.#line()).trim();
+      show(line);
+      return line;
+    } finally {
+      this.#input.off('data', echo);
+      this.#write('\n');
     }
   }
 

@@ -30,6 +30,8 @@ interface QuestionOptions extends LineSource {
 
 const earlyInputMs = 200;
 
+const answers = /^(?:y|ye|yes|n|no|\?|\d{0,2})$/i;
+
 export function openQuestions(options: QuestionOptions): Questions {
   const { write, hasPerson, style, clock, signal } = options;
   /** Gives the terminal back after each answer, so that Ctrl-C reaches an operation that runs in between. */
@@ -46,8 +48,13 @@ export function openQuestions(options: QuestionOptions): Questions {
       reader.close();
     }
   }
-  const askShown = async (...lines: readonly string[]): Promise<string> =>
-    (await ask(lines, (reader) => reader.next('shown'))).trim();
+  async function askShown(...lines: readonly string[]): Promise<string> {
+    for (;;) {
+      const typed = await ask(lines, (reader) => reader.nextAnswer(answers));
+      if (answers.test(typed)) return typed;
+      write('That isn’t an answer to this question, so it wasn’t shown or used.\n');
+    }
+  }
   const show = (card: Card): void => write(renderCard(card, style));
   return {
     hasPerson,

@@ -1,7 +1,8 @@
 /** Says what the bot assumes about keys that it recognises, but whose location nobody has recorded. */
 
-import type { KeyAssumption } from '../../core/cards/card.ts';
+import type { CommandReply, KeyAssumption } from '../../core/cards/card.ts';
 import { untilSeenToWork, type ValueOrigin } from '../../core/products/replacement.ts';
+import { RefusalError } from '../refusals/refusal-error.ts';
 import type { KeyAnswer } from './answer.ts';
 import { describeKeyReason } from './reason.ts';
 
@@ -31,4 +32,13 @@ export function vendorAssumption(
     `Keep the old one ${untilSeenToWork([])}, then revoke it there. If it has leaked, revoke it now.`,
   ];
   return { how: 'enter', keys: [key], lines, revokeAt: url ?? issuer };
+}
+
+/** Returns the assumption in a rotation's question, or the one that follows from its refusal. */
+export function assumptionIn({ assumption, refusal: error }: CommandReply): KeyAssumption | undefined {
+  const refusal = error instanceof RefusalError ? error.refusal : undefined;
+  if (refusal?.code === 'issued-elsewhere') return vendorAssumption(refusal.key, refusal.origin);
+  if (refusal?.code !== 'stored-elsewhere') return assumption;
+  const lines = ['Another system has this value too. Change it there first, then enter the same value here.'];
+  return { how: 'enter', keys: [refusal.key], lines };
 }

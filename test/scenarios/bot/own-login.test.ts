@@ -444,6 +444,22 @@ test('rotate asks for a vendor’s value, but only a person, and only if that is
   expect([code, vault.read(path).data['api-token']]).toEqual([0, 'from-the-vendor']);
 });
 
+test('entering: set hides a token that is pasted too early, and says to revoke the old one', async () => {
+  const { run, annotate } = await open();
+  await annotate('network/external-dns', { 'chatelaine-locations': 'other=vault-only' });
+  const types = ['too-early', 'y', 'from-the-vendor'];
+  const { text } = await run('secret set network/external-dns api-token', { types });
+  expect(text).not.toContain('too-early');
+  expect(text).toMatch(/wasn’t shown or used.*✓ Set.*then revoke the old one/s);
+});
+
+test('entering: rotate asks for a value that comes from elsewhere', async () => {
+  const { run, annotate, value } = await open();
+  await annotate(app, { 'chatelaine-locations': 'api-key=shared' });
+  const { text } = await run(rotate, { types: ['from-the-database'] });
+  expect(value(), text).toBe('from-the-database');
+});
+
 test('every command that is offered for a vendor’s token runs, and one of them closes its to-do item', async () => {
   const { run } = await open();
   const todo = async () => (await run('secret todo media')).text;

@@ -1,4 +1,4 @@
-/** The two questions that come before a plan: whether to use one's own login, and whether two addresses are one Vault. */
+/** What is settled before a plan: whether to use one's own login, and whether two addresses are one Vault. */
 
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -112,10 +112,7 @@ test('if the file can’t be written, or there is no home directory, it asks eve
     expect([await confirm(env), await confirm(env)]).toEqual([true, true]);
 });
 
-async function offer(
-  line: string,
-  { hasPerson = true, answer = true, hasBot = false, cwd = '', ...more } = {},
-) {
+async function offer(line: string, { hasPerson = true, hasBot = false, cwd = '', ...more } = {}) {
   const folder = await temporaryFolder();
   await mkdir(join(folder, '.git'));
   if (hasBot)
@@ -129,13 +126,12 @@ async function offer(
     words: line.split(' '),
     ...more,
   };
-  const questions = { hasPerson, confirm: async () => answer };
-  return (await offerOwnLogin(options, { commands, questions, folder: cwd || folder })).ownLogin;
+  return offerOwnLogin(options, { commands, hasPerson, folder: cwd || folder }).ownLogin;
 }
 
 const rotate = 'secret rotate media/jellyfin';
 
-test('a person who accepts their own login still has to confirm the plan', async () => {
+test('a person isn’t asked about their own login, but has to confirm the plan', async () => {
   expect(await offer(rotate)).toEqual({ yes: false, keepsNewValue: false });
 });
 
@@ -143,12 +139,8 @@ test('the example manifests in Chatelaine’s own clone don’t count as an inst
   expect(await offer(rotate, { cwd: import.meta.dirname })).toMatchObject({ yes: false });
 });
 
-test('accepting the offer keeps --no-rollback for the commands that are suggested next', async () => {
+test('the implied login keeps --no-rollback for the commands that are suggested next', async () => {
   expect(await offer(`${rotate} --no-rollback`)).toMatchObject({ keepsNewValue: true });
-});
-
-test('a person who declines their own login is told how to get the bot', async () => {
-  await expect(offer(rotate, { answer: false })).rejects.toThrow('requires an installed bot');
 });
 
 test.each([

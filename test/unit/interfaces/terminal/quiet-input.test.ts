@@ -1,0 +1,28 @@
+import { EventEmitter } from 'node:events';
+import { expect, test, vi } from 'vitest';
+import { QuietInput } from '../../../../src/interfaces/terminal/quiet-input.ts';
+
+function afterQuestion() {
+  const terminal = Object.assign(new EventEmitter(), { setRawMode: vi.fn() });
+  const raise = vi.fn();
+  const input = new QuietInput(terminal, { now: () => 1 }, raise);
+  input.setRawMode(true);
+  input.setRawMode(false);
+  return { terminal, input, raise, type: (text) => terminal.emit('data', Buffer.from(text)) };
+}
+
+test('the echo stays off after a question, and Ctrl-C still interrupts', () => {
+  const { terminal, raise, type } = afterQuestion();
+  type('\u0003');
+  expect(terminal.setRawMode.mock.calls).toEqual([[true]]);
+  expect(raise).toHaveBeenCalledWith('SIGINT');
+});
+
+test('a prompt gets no part of a line that began before it', () => {
+  const { input, type } = afterQuestion();
+  type('ear');
+  input.setRawMode(true);
+  type('ly\r');
+  type('value\r');
+  expect(String(input.read())).toBe('value\r');
+});

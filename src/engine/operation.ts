@@ -227,6 +227,10 @@ export interface StepContext<State> extends Context {
   reply(card: Card, name: string): Promise<void>;
   /** Whether someone has asked to cancel this operation for `subject` (cancellation.ts). Throws Kubernetes errors. */
   isCancelled(subject: string): Promise<boolean>;
+  /** Stores what `isCancelled` looks for, in the requester's name. Returns false if it was already stored. */
+  cancel(operationId: string, subject: string, call?: Call): Promise<boolean>;
+  /** Runs `work` for a few seconds if the CLI is stopping, as after Ctrl-C. A failure is only logged. */
+  ifInterrupted(work: (call: Call) => Promise<void>): Promise<void>;
   /** Returns the operation's call with a deadline. */
   within(milliseconds: number): Call;
 }

@@ -24,7 +24,7 @@ import { type RunOptions, runOperation, watchOperation } from './run.ts';
 import { permitDeletion } from './run-gate.ts';
 import { toStoredError } from './stored-error.ts';
 
-export interface OperationsOptions extends RunOptions {
+export interface OperationsOptions extends Omit<RunOptions, 'claim'> {
   /** Identifies this process. No later process uses the same value. */
   readonly owner: string;
   /** A pod that doesn't renew its lease for this long counts as gone. */
@@ -78,7 +78,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
       // The watch may hand the journal to a successor, which has its own steps and its own watch.
       do {
         const runPart = journal.entry.watch === undefined ? runOperation : watchOperation;
-        await runPart(options, findOperation(journal.entry.kind), journal, call);
+        await runPart({ ...options, claim }, findOperation(journal.entry.kind), journal, call);
       } while (journal.entry.phase !== 'closed' && !journal.removed);
     } finally {
       journal.stopRenewing();
@@ -208,8 +208,10 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     }
   }
 
-  async function claim(request: Parameters<Operations['claim']>[0]): Promise<boolean> {
-    const call: Call = { signal: stop.signal, requestId: request.requestId, actor: request.actor };
+  async function claim(
+    request: Parameters<Operations['claim']>[0],
+    call: Call = { signal: stop.signal, requestId: request.requestId, actor: request.actor },
+  ): Promise<boolean> {
     const entry = createEntry(
       { ...request, state: {}, locks: [] },
       new Date(options.clock.now()).toISOString(),
@@ -297,7 +299,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     if (journal === undefined) return undefined;
     received.delete(request.id);
     try {
-      const { card, shown, ...final } = await runOperation(options, operation, journal, call);
+      const { card, shown, ...final } = await runOperation({ ...options, claim }, operation, journal, call);
       if (journal.entry.watch !== undefined) await startWatch(journal, call);
       request.onFinalState?.({ ...final, messageRef: journal.entry.messageRef });
       if (shown) return card;

@@ -27,6 +27,7 @@ import {
   noFreezeCheck,
   type Operation,
   type OperationStart,
+  type Operations,
   type PassGate,
   type Ports,
   type StepContext,
@@ -51,6 +52,7 @@ export interface RunOptions extends RunMessageOptions {
   readonly createDataCheck?: CreateDataCheck;
   /** Whether this process takes over the operations of dead pods, and watches ended ones. The CLI doesn't. */
   readonly takesOver: boolean;
+  readonly claim: (request: Parameters<Operations['claim']>[0], call: Call) => Promise<boolean>;
   readonly onEnd?: (ended: EndedOperation) => void;
 }
 
@@ -484,6 +486,12 @@ class OperationRun {
       isCancelled: async (subject) =>
         (await readJournalState(this.#options.records, cancellationId(this.#id, subject), this.#call)) ===
         'closed',
+      cancel: (id, subject, call = this.#call) =>
+        this.#options.claim(
+          { id: cancellationId(id, subject), kind: 'cancel', actor, requestId, replyTo },
+          call,
+        ),
+      ifInterrupted: (work) => this.#ifInterrupted(work),
       within: (milliseconds) => ({
         ...this.#call,
         signal: withDeadline(
@@ -494,6 +502,16 @@ class OperationRun {
         ).signal,
       }),
     };
+  }
+
+  async #ifInterrupted(work: (call: Call) => Promise<void>): Promise<void> {
+    const { takesOver, clock, log } = this.#options;
+    if (takesOver || this.#journal.entry.actor.id !== 'terminal' || !this.#shutdownCall.signal.aborted)
+      return;
+    const { signal } = withDeadline(new AbortController().signal, 3_000, 'stopping', clock.startTimer);
+    await work({ ...this.#shutdownCall, signal }).catch((error: unknown) =>
+      log.warn({ ...this.#fields(), reason: describeUnknown(error) }, 'interruption not saved'),
+    );
   }
 
   /**

@@ -275,8 +275,15 @@ function lastCopyFields(summary: SecretSummary): Pick<SyncedSecret, 'secretHolds
   const copiedInTemplate = ready.status === 'True' ? [] : namesCopiedIn(templateTexts?.data ?? {});
   return {
     ...(syncedResourceVersion && !isCurrent && { secretHolds: 'earlier-spec' }),
-    ...(copiedInTemplate.length > 0 && { copiedInTemplate }),
+    ...(copiedInTemplate.length > 0 && { copiedInTemplate, ...constantsOf(summary) }),
   };
+}
+
+function constantsOf({ templateTexts }: SecretSummary): Pick<SyncedSecret, 'constantInTemplate'> {
+  const keys = Object.entries(templateTexts?.data ?? {}).flatMap(([key, text]) =>
+    text.includes('{{') ? [] : key,
+  );
+  return keys.length === 0 ? {} : { constantInTemplate: keys };
 }
 
 function takeOverFields(

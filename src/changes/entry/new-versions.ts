@@ -43,11 +43,10 @@ export async function findNewVersion(
   const other = { path, version, newest: version, owner: 'other' } as const;
   if ((await keysInVault(context, path, keys)).length < keys.length) return other;
   const added = Array.from({ length: version - before }, (_, index) => before + 1 + index);
-  const own = added.find((each) => {
+  const own = added.findLast((each) => {
     const receipt = readReceipt(metadata, each);
     return receipt?.request === request && receiptCovers(receipt, keys);
   });
-  if (own !== undefined) return { ...other, version: own, owner: 'request' };
   // After a takeover, this request may have recorded a version without having saved that.
   const recorded = new Set(
     readVersionRecords(metadata).flatMap((each) => (each.operation === context.id ? [] : each.version)),
@@ -55,6 +54,8 @@ export async function findNewVersion(
   const unknown = added.findLast(
     (each) => !recorded.has(each) && (readReceipt(metadata, each)?.request ?? request) === request,
   );
+  // A receipt only speaks for its own version, and a sync would deliver the newer one.
+  if (own !== undefined && own >= (unknown ?? own)) return { ...other, version: own, owner: 'request' };
   if (unknown === undefined) return other;
   const createdTime = metadata.versions.find((each) => each.version === unknown)?.createdTime;
   return { ...other, version: unknown, createdTime, owner: 'unknown' };

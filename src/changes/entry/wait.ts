@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { poll } from '../../core/async/poll.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
@@ -18,7 +19,7 @@ import { rememberWrite } from '../write/record-version.ts';
 import { withAnswerButtons } from './cards.ts';
 import { type AwaitedWrite, findNewVersion, type NewVersion } from './new-versions.ts';
 import { type EntryAnswer, type EntryProgress, subjectOfAnswer, type WaitingState } from './progress.ts';
-import { findWaitingRequests } from './waiting-requests.ts';
+import { hasRival, isReplaced, replaceEarlierRequests } from './replacement.ts';
 
 type Context = StepContext<DeliveryState & WaitingState>;
 
@@ -68,8 +69,21 @@ export function commandDeadline(now: number): string {
  * Holds no lock while it waits, and then takes the locks. Afterwards, the state's `entry` has the versions. Throws
  * deadline-passed or cancelled. Safe to repeat.
  */
-export function awaitCommand(context: Context, wait: CommandWait): Promise<Evidence> {
-  return new EntryWait(context, wait).run();
+export async function awaitCommand(context: Context, wait: CommandWait): Promise<Evidence> {
+  try {
+    return await new EntryWait(context, wait).run();
+  } catch (error) {
+    await context.ifInterrupted((call) => cancelIfUnwritten(context, wait, call));
+    throw error;
+  }
+}
+
+/** If a version has appeared, even since the last poll, a bot pod still delivers it. */
+async function cancelIfUnwritten(context: Context, wait: CommandWait, call: Call): Promise<void> {
+  const reading = { id: context.id, vault: context.vault, within: () => call };
+  const found = await Promise.all(wait.writes().map((each) => findNewVersion(reading, each)));
+  if (found.every(({ owner }) => owner === 'none'))
+    await context.cancel(context.id, subjectOfAnswer(context.state, 'cancel'), call);
 }
 
 /** Puts the versions that a wait has seen on the to-do list, for an operation that won't deliver them. */
@@ -95,6 +109,9 @@ class EntryWait {
   async run(): Promise<Evidence> {
     const { clock, call } = this.#context;
     const patience = { also: ['already-at-work'], timeoutMs: lockTimeoutMs } as const;
+    const paths = this.#wait.writes().map(({ path }) => path);
+    // If this fails, the earlier request stays a rival.
+    await this.#orUnknown(replaceEarlierRequests(this.#context, paths));
     for (;;) {
       await retryWhileUnavailable(clock, call, () => this.#context.lock([]));
       await this.#awaitDecision();
@@ -129,6 +146,7 @@ class EntryWait {
     await poll(context, { intervalMs }, async () => {
       const baselines = await this.#readBaselines();
       const decision = await this.#orUnknown(this.#look());
+      if (decision !== 'receipt') await this.#assertNotReplaced();
       if (decision === 'ask' || decision === 'wait') await this.#keepWaiting(decision, baselines);
       else if (decision !== undefined) return true;
       await wait.assertWanted?.();
@@ -136,6 +154,18 @@ class EntryWait {
       if (timeLeftMs() > 0) return undefined;
       if (this.#seen().length === 0) throw wait.nobodyWrote();
       throw stopped(context.state, 'deadline-passed', 'nobody confirmed the new version in time');
+    });
+  }
+
+  async #assertNotReplaced(): Promise<void> {
+    const context = this.#context;
+    if (!(await this.#orUnknown(isReplaced(context, context.id, context)))) return;
+    throw new ChatelaineError({
+      code: 'cancelled',
+      activity: `waiting for the values of ${context.state.target}`,
+      problem: 'the request was replaced',
+      state: 'Your newer request for the same keys has replaced this one.',
+      next: 'Use the newer request’s command.',
     });
   }
 
@@ -215,7 +245,7 @@ class EntryWait {
     const context = this.#context;
     if (context.actor.surface !== 'terminal' && this.#wait.kind !== 'undo') return false;
     const paths = this.#found.map(({ path }) => path);
-    return (await findWaitingRequests(context, paths)).every((each) => each.requestId === context.requestId);
+    return !(await hasRival(context, paths));
   }
 
   /** Threat: someone with a terminal's or an agent's signing key stores an answer without the command. */

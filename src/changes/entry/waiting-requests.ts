@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import type { VaultPath } from '../../core/names/names.ts';
-import { journals } from '../../engine/journal/entry.ts';
+import { type JournalEntry, journalName, journals } from '../../engine/journal/entry.ts';
 import type { View } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 
@@ -23,6 +23,8 @@ const awaitedWrites: Readonly<Record<string, z.ZodType<z.infer<typeof Paths>>>> 
 };
 
 interface WaitingRequest {
+  readonly id: string;
+  readonly record: JournalEntry;
   readonly requestId: string;
   /** The newest version that the request knows not to be its own. */
   readonly before: number;
@@ -41,6 +43,6 @@ export async function findWaitingRequests(
     if (vault !== view.vault || state['mount'] !== view.mount) return [];
     return (awaitedWrites[kind]?.safeParse(state).data?.paths ?? [])
       .filter(({ path }) => paths.some((each) => each === path))
-      .map(({ before }) => ({ requestId, before }));
+      .map(({ before }) => ({ id: lease.name.slice(journalName('').length), record, requestId, before }));
   });
 }

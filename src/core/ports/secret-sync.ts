@@ -241,6 +241,8 @@ export interface SyncedSecret extends ObjectName {
   readonly secretHolds?: 'earlier-spec' | 'nothing';
   /** The values that are the whole of a key in its template. To save memory, this is only set while it is failing. */
   readonly copiedInTemplate?: readonly { readonly from: string; readonly to: string }[];
+  /** The keys for which its template has plain text. Only set with `copiedInTemplate`. */
+  readonly constantInTemplate?: readonly string[];
   /**
    * The ClusterExternalSecret that owns this ExternalSecret. The owner overwrites the ExternalSecret's annotations,
    * so an annotation has to be set on the owner instead.

@@ -16,8 +16,9 @@ import { approvedValues } from '../../workflows/proposals/approved-values.ts';
 import { maySeePath } from '../unread-paths/exports.ts';
 import { findCrowds, findWaitingApps } from './apps.ts';
 import { isInSummary } from './messages/record.ts';
-import { withFormerAdvice } from './move-in/cards.ts';
+import { oldNameQuestion, withFormerAdvice } from './move-in/cards.ts';
 import { describeSimilarPaths, findFormerPaths, lacksOf, withFormerPaths } from './move-in/former-paths.ts';
+import { findSign, secretOf } from './move-in/signs.ts';
 import type { CopySource } from './move-in/sources.ts';
 import { startMoveIn, startPathCopy } from './move-in/start.ts';
 import { describeSource, isDoubtful, offerCard, oldDataQuestion, ownershipQuestion } from './offer/cards.ts';
@@ -58,9 +59,21 @@ export async function provideFirstValues(
       from,
       confirmation: confirmationOf(context, given),
     });
-  return copy
-    ? startMoveIn(planning, found, request.provide, named)
-    : provideValues(planning, found, request);
+  if (!copy) return provideValues(planning, found, request);
+  return (await askForOldName(context, found, given)) ?? startMoveIn(planning, found, request.provide, named);
+}
+
+/** A Secret that no pod refers to may never have existed. A script gets the line, whose card says how to name another. */
+async function askForOldName(
+  context: CommandContext,
+  { app: [reader, another], offer }: FoundOffer,
+  args: FirstValueArguments,
+): Promise<CommandReply | undefined> {
+  if (context.actor.surface !== 'slack' || args.fromSecret !== undefined || another !== undefined)
+    return undefined;
+  if ((await findSign(context, secretOf(reader), reader))?.sign !== 'no-workload') return undefined;
+  const sameName = botCommand('secret new', { ...args, fromSecret: reader.targetSecret });
+  return { card: oldNameQuestion(offer.target, reader.targetSecret, sameName) };
 }
 
 /** A script has typed the path, so it only gets a warning. `--confirm` would also answer the gate's questions. */

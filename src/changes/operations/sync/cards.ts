@@ -25,7 +25,7 @@ import type { SyncState } from './state.ts';
 
 export function syncCard(fullState: SyncState, status: OperationStatus): Card {
   const canSee = visibilityFor(fullState, status);
-  return deliveryCard(fullState, status, (state) => ({
+  const card = deliveryCard(fullState, status, (state) => ({
     working: { title: `Syncing ${state.target}` },
     newValue: 'the current value',
     noun: 'value',
@@ -45,6 +45,18 @@ export function syncCard(fullState: SyncState, status: OperationStatus): Card {
       lines: [`${describeSynced(state)}${describeRestarts(state) || describeNoRestart(state)}`],
     }),
   }));
+  const left = status.phase === 'working' ? [] : stepsAfterCopy(fullState);
+  return left.length === 0 ? card : { ...card, lines: [...(card.lines ?? []), ...left] };
+}
+
+/** The old Secret is still needed until the new one has synced. */
+function stepsAfterCopy({ copiedSecrets = [], readers }: SyncState): readonly string[] {
+  if (!readers.every(isUpToDate)) return [];
+  return copiedSecrets.flatMap(({ from, to, hasSwitched }) => {
+    if (from === to) return `Next, stop whatever made the Secret ${from} from updating it.`;
+    if (hasSwitched) return [];
+    return `Next, point the app at the Secret ${to} instead of ${from}, for example with its chart’s \`existingSecret\`.`;
+  });
 }
 
 function stopped(state: SyncState, fault: StopReason): Conclusion {

@@ -56,6 +56,10 @@ export const SyncState = z.strictObject({
   unsupported: z.array(OtherHolder).optional(),
   /** Set if it delivers a copy of a value whose leak is open. It only colours the result, so 0.7.0 may ignore it. */
   hasCopiedLeak: z.literal(true).optional(),
+  /** After a move to Vault: the old and the new Secret, and whether the app already refers to the new one. */
+  copiedSecrets: z
+    .array(z.strictObject({ from: z.string(), to: z.string(), hasSwitched: z.boolean() }))
+    .optional(),
   /** Whether the bot can restart some of the `unknown` workloads, and the actor has permission to restart those. */
   mayRestart: z.boolean(),
 });

@@ -20,6 +20,8 @@ import type { OfferArguments } from '../offer/cards.ts';
 import type { Offer } from '../offer/offer.ts';
 import type { MoveInState } from './state.ts';
 
+const otherNameAdvice = 'If the old Secret has another name, ask again with `--copy --from-secret OLD`.';
+
 export function moveInCard(state: MoveInState, status: OperationStatus): Card {
   const { fault, phase } = status;
   const stoppedWait = stoppedWaitCard(state, status);
@@ -82,7 +84,7 @@ function instructions({
       `Run this with your own logins. It copies ${source}, and writes nothing if a value would be changed or dropped. ${commandHelp(command)}`,
       [{ ...parsed, cluster }],
       withoutCliLine(mount, paths),
-      'If the Secret no longer exists, only the pods have the values. Don’t restart them, and copy the values from there by hand.',
+      `${otherNameAdvice} If it no longer exists, only the pods have the values. Don’t restart them, and copy the values from there by hand.`,
     ];
   return [
     oneVersionAdvice,
@@ -133,6 +135,15 @@ function pathInstructions(
     withoutCliLine(mount, paths),
     'Open leaks, and marks such as “encryption key”, only follow the copy if you run it before this request expires.',
   ];
+}
+
+export function oldNameQuestion(target: string, secret: string, command: Action['command']): Card {
+  return {
+    state: 'info',
+    title: `Which Secret has the values of ${target} now?`,
+    lines: [`No pod refers to the Secret ${secret}. ${otherNameAdvice}`],
+    actions: [{ label: `Copy from ${secret}`, command }],
+  };
 }
 
 export function sameAppQuestion(target: string, from: string, command: Action['command']): Card {

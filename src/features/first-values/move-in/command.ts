@@ -62,7 +62,10 @@ export function mappingOf(
   if (![...inputs, ...copies].every(isValidEntry)) return undefined;
   if (isPlain) return home === undefined ? inputs : inputs.set('*', home);
   const mapping = new Map(copies);
-  return template !== undefined && templateKeys?.every((key) => mapping.has(key)) ? mapping : undefined;
+  // `chatelaine write` compares a constant with the Secret's value.
+  const isKept = (key: string): boolean =>
+    mapping.has(key) || reader.constantInTemplate?.includes(key) === true;
+  return template !== undefined && templateKeys?.every(isKept) ? mapping : undefined;
 }
 
 export interface Copy extends Pick<MoveInState, 'paths'>, Required<Pick<PlannedLine, 'readers'>> {

@@ -7,13 +7,19 @@ import { copyQuestion, noReceiptWarning } from '../../../changes/entry/cards.ts'
 import type { AwaitedWrite } from '../../../changes/entry/new-versions.ts';
 import { awaitCommand, rememberUndelivered } from '../../../changes/entry/wait.ts';
 import { planSync } from '../../../changes/operations/sync/plan.ts';
+import type { SyncState } from '../../../changes/operations/sync/state.ts';
 import { sync } from '../../../changes/operations/sync/sync.ts';
 import { readPath } from '../../../changes/operations/version/plan.ts';
 import { vaultLock } from '../../../changes/write/vault-lock.ts';
 import { isInterruption } from '../../../core/async/interruption.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError, describeUnknown } from '../../../core/errors.ts';
-import { formatObjectName, namespaceOf, type VaultPath } from '../../../core/names/names.ts';
+import {
+  formatObjectName,
+  namespaceOf,
+  type ResourceName,
+  type VaultPath,
+} from '../../../core/names/names.ts';
 import { noteSteps, type PlanStep } from '../../../core/plan.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
@@ -208,5 +214,24 @@ async function planDelivery(context: Context): Promise<void> {
     );
   }
   const planned = await planSync(planning, { ...first, paths, readers }, { mode: 'needed' });
-  await context.save({ sync: { ...planned, ...(await copiedLeakField(context)) } });
+  await context.save({
+    sync: { ...planned, ...(await copiedLeakField(context)), ...copiedSecretsField(context, readers) },
+  });
+}
+
+function copiedSecretsField(
+  { state, workloads }: Context,
+  readers: readonly SyncedSecret[],
+): Pick<SyncState, 'copiedSecrets'> {
+  const copiedSecrets = (state.sources ?? []).flatMap(({ member, name }) =>
+    readers
+      .filter((each) => formatObjectName(each) === member)
+      .map(({ namespace, targetSecret }) => {
+        const isUsed = (secret: ResourceName): boolean =>
+          workloads.workloadsUsing(namespace, secret).length > 0;
+        const hasSwitched = name === targetSecret || (isUsed(targetSecret) && !isUsed(name));
+        return { from: name, to: targetSecret, hasSwitched };
+      }),
+  );
+  return copiedSecrets.length === 0 ? {} : { copiedSecrets };
 }

@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { requestCancellation } from '../../../../src/engine/cancellation.ts';
+import { cancellationId, requestCancellation } from '../../../../src/engine/cancellation.ts';
 import { leaveReceipt } from '../../../support/by-hand.ts';
 import { admin, clock, grant, mediaPerson, openHarness, shell } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
@@ -239,4 +239,36 @@ test('first values generate nothing until the version is confirmed', async () =>
   await waiting.press('Yes');
   await waiting.result;
   expect(stored()).toHaveProperty('JWT_SECRET');
+});
+
+test.each([admin, shell])('a repeated request of $id replaces the first', async (actor) => {
+  const harness = open();
+  const [first, second] = [await request(harness, set, actor), await request(harness, set, actor)];
+  write(harness);
+  if (actor === admin) await second.press('Yes');
+  expect((await second.result).state).toBe('success');
+  expect(wordsOf(await first.result)).toContain('has replaced this one');
+});
+
+test('a receipt doesn’t speak for a newer version', async () => {
+  const harness = open();
+  const { shows } = await request(harness, set);
+  write(harness);
+  leaveReceipt(harness, path);
+  write(harness);
+  await shows(`Version 9 of kv/${path} appeared`);
+});
+
+test.each([
+  [false, 'closed'],
+  [true, 'missing'],
+])('Ctrl-C only cancels the wait before a write (written: %s)', async (isWritten, expected) => {
+  const harness = open();
+  const looks = vi.spyOn(harness.vault, 'metadata');
+  const { card } = await request(harness, set, shell);
+  looks.mockClear();
+  await until('the wait', () => looks.mock.calls.length > 2);
+  if (isWritten) write(harness);
+  await harness.operations.close();
+  expect(await harness.operations.journalState(cancellationId(card().requestId, path), call)).toBe(expected);
 });

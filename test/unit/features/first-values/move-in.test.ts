@@ -142,6 +142,12 @@ test.each([
   ['a new and a shared path', ['new', 'shared'], {}, { '*': { path: 'new' }, smtp: {} }],
   ['a template that copies', ['new'], { ...template, templateKeys: ['A'] }, { A: place }],
   ['a template that computes', ['new'], { ...template, templateKeys: ['A', 'URL'] }, undefined],
+  [
+    'a constant',
+    ['new'],
+    { ...template, templateKeys: ['A', 'PORT'], constantInTemplate: ['PORT'] },
+    { A: place },
+  ],
   ['two new paths', ['new', 'other'], {}, undefined],
   ['Auto decoding', [], { reads: [{ ...data, decoding: 'Auto' }] }, { A: { ...place, encoding: 'base64' } }],
   ['an unknown decoding', [], { reads: [{ ...data, decoding: 'unknown' }] }, undefined],
@@ -225,4 +231,16 @@ test('Slack asks whether a Secret without a workload exists, and offers the copy
   expect(actions[0].command.line).toContain('--copy');
   await inSlack(harness, actions.find(({ confirms }) => confirms).command.line);
   expect(stored()).toBeDefined();
+});
+
+test('a copy to a Secret that no pod uses asks for the old name, and says what is left', async () => {
+  const { harness, lastCard } = openRunning(['#JWT_SECRET']);
+  harness.cluster.workloads.at(-1).secret = 'chart';
+  const question = await inSlack(harness, `secret new ${app} --copy`);
+  expect(question.actions[0].command.line).toContain('--from-secret notebook');
+  const result = harness.ask(`secret new ${app} --copy --from-secret chart`);
+  await waitFor(() => lastCard() !== undefined, 'the instructions');
+  harness.vault.overwrite(app, { JWT_SECRET: 'old' });
+  leaveReceipt(harness, app);
+  expect(shownText(await result)).toContain('point the app at the Secret notebook instead of chart');
 });

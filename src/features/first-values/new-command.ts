@@ -25,7 +25,7 @@ import { describeSource, isDoubtful, offerCard, oldDataQuestion, ownershipQuesti
 import { needsNewApp, type OfferedKey } from './offer/keys.ts';
 import { keysOfOffer, type Offer } from './offer/offer.ts';
 import { type FoundOffer, findOffer } from './offer/request.ts';
-import { provideValues } from './write/start.ts';
+import { type ProvideContext, provideValues } from './write/start.ts';
 
 type Arguments = FirstValueArguments & FirstValuesRequest;
 
@@ -60,20 +60,22 @@ export async function provideFirstValues(
       confirmation: confirmationOf(context, given),
     });
   if (!copy) return provideValues(planning, found, request);
-  return (await askForOldName(context, found, given)) ?? startMoveIn(planning, found, request.provide, named);
+  return copySecret(planning, found, { ...given, provide: request.provide }, named);
 }
 
 /** A Secret that no pod refers to may never have existed. A script gets the line, whose card says how to name another. */
-async function askForOldName(
-  context: CommandContext,
-  { app: [reader, another], offer }: FoundOffer,
-  args: FirstValueArguments,
-): Promise<CommandReply | undefined> {
-  if (context.actor.surface !== 'slack' || args.fromSecret !== undefined || another !== undefined)
-    return undefined;
-  if ((await findSign(context, secretOf(reader), reader))?.sign !== 'no-workload') return undefined;
+async function copySecret(
+  context: ProvideContext,
+  found: FoundOffer,
+  args: Arguments,
+  named: CopySource | undefined,
+): Promise<CommandReply> {
+  const [reader, another] = found.app;
+  const mayAsk = context.actor.surface === 'slack' && named === undefined && another === undefined;
+  if (!mayAsk || (await findSign(context, secretOf(reader), reader))?.sign !== 'no-workload')
+    return startMoveIn(context, found, args.provide, named);
   const sameName = botCommand('secret new', { ...args, fromSecret: reader.targetSecret });
-  return { card: oldNameQuestion(offer.target, reader.targetSecret, sameName) };
+  return { card: oldNameQuestion(found.offer.target, reader.targetSecret, sameName) };
 }
 
 /** A script has typed the path, so it only gets a warning. `--confirm` would also answer the gate's questions. */

@@ -498,7 +498,10 @@ test.each([
 });
 
 describe('what a Secret still holds', () => {
-  const spec = { ...data('media/app#token'), target: { template: { data: { API: '{{ .k0 }}' } } } };
+  const spec = {
+    ...data('media/app#token'),
+    target: { template: { data: { API: '{{ .k0 }}', PORT: '1' } } },
+  };
   const ready = (status: string, reason: string) => ({ conditions: [{ type: 'Ready', status, reason }] });
 
   test.each([
@@ -510,5 +513,6 @@ describe('what a Secret still holds', () => {
     const [reader] = index(secretSummary('media/app', { spec, ...overrides })).readersOf(path('media/app'));
     expect(reader.secretHolds).toBe(holds);
     expect(reader.copiedInTemplate).toEqual(copied);
+    expect(reader.constantInTemplate).toEqual(copied && ['PORT']);
   });
 });

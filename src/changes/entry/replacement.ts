@@ -52,7 +52,7 @@ function identify({ kind, actor, state }: JournalEntry): readonly unknown[] {
 }
 
 /** Threat: someone with a terminal's signing key removes a Slack user's request as a rival. */
-export async function isReplaced(
+export async function wasRequestReplaced(
   { records, call }: Context,
   id: string,
   { actor }: Pick<JournalEntry, 'actor'>,
@@ -63,5 +63,7 @@ export async function isReplaced(
 /** Whether another request may take a new version of these paths. */
 export async function hasRival(context: Context, paths: readonly VaultPath[]): Promise<boolean> {
   const others = (await findWaitingRequests(context, paths)).filter(({ id }) => id !== context.id);
-  return (await Promise.all(others.map(({ id, record }) => isReplaced(context, id, record)))).includes(false);
+  return (
+    await Promise.all(others.map(({ id, record }) => wasRequestReplaced(context, id, record)))
+  ).includes(false);
 }

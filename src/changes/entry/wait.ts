@@ -19,7 +19,7 @@ import { rememberWrite } from '../write/record-version.ts';
 import { withAnswerButtons } from './cards.ts';
 import { type AwaitedWrite, findNewVersion, type NewVersion } from './new-versions.ts';
 import { type EntryAnswer, type EntryProgress, subjectOfAnswer, type WaitingState } from './progress.ts';
-import { hasRival, isReplaced, replaceEarlierRequests } from './replacement.ts';
+import { hasRival, replaceEarlierRequests, wasRequestReplaced } from './replacement.ts';
 
 type Context = StepContext<DeliveryState & WaitingState>;
 
@@ -159,7 +159,7 @@ class EntryWait {
 
   async #assertNotReplaced(): Promise<void> {
     const context = this.#context;
-    if (!(await this.#orUnknown(isReplaced(context, context.id, context)))) return;
+    if (!(await this.#orUnknown(wasRequestReplaced(context, context.id, context)))) return;
     throw new ChatelaineError({
       code: 'cancelled',
       activity: `waiting for the values of ${context.state.target}`,

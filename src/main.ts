@@ -241,7 +241,11 @@ function styleFor(options: CliOptions): TerminalStyle {
     options.output === 'text' && process.stdout.isTTY && process.stderr.isTTY && !options.isVerbose;
   return {
     ...terminal.style,
-    formatCommand: suggestionFormatter(commands, options),
+    formatCommand: suggestionFormatter(
+      commands,
+      options,
+      options.words[1] === 'leaked' && hasNoConfiguration(options),
+    ),
     cluster: options.cluster,
     isBrief,
   };

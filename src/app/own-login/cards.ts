@@ -79,7 +79,7 @@ function describeWayBack(
   if (keepsNewValue) return 'With --no-rollback, the new value stays even if it breaks an app.';
   if (command.name === 'secret set' && isPermitted)
     return isGuided
-      ? `A wrong value can take the app down. Chatelaine then offers to put v${version} back, unless that has leaked or was revoked.`
+      ? `A wrong value can take the app down. Chatelaine then offers the last working value, unless that has leaked or was revoked.`
       : 'A wrong value can take the app down, and stays until you undo the change yourself.';
   return isPermitted
     ? `If the new value breaks a healthy app, Chatelaine reads v${version} with your token, and restores it. To prevent that, add --no-rollback.`

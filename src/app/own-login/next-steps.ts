@@ -36,7 +36,7 @@ function argumentsOfSet({ rollback, ...args }: RawArguments): RawArguments | und
   return rollback !== true && Object.keys(args).every((name) => flagsOfSet.includes(name)) ? args : undefined;
 }
 
-/** Returns the undo of exactly this write, if an entered value broke an app. */
+/** Returns the undo of exactly this write, if an entered value broke an app. `undo` chooses the version. */
 export function findUndo(
   { command }: DispatchRequest,
   { operationCard, facts }: CommandReply,
@@ -46,11 +46,7 @@ export function findUndo(
   const [first] = operationCard.actions ?? [];
   const [written] = facts?.().paths ?? [];
   if (first === undefined || written === undefined) return undefined;
-  return botCommand('secret undo', {
-    ...first.command.args,
-    version: written.previousVersion,
-    from: written.version,
-  });
+  return botCommand('secret undo', { ...first.command.args, version: undefined, from: written.version });
 }
 
 /** Whether the previewed undo would bring back a leaked, revoked or expired value. */

@@ -15,13 +15,15 @@ import { isForOwnLogin } from './supported.ts';
 export function suggestionFormatter(
   commands: readonly Command[],
   options: Pick<CliOptions, 'ownLogin' | 'cluster'>,
+  isLeakWithoutBot = false,
 ): ShellFormatter {
   const format = createShellFormatter(commands);
   return (line) => {
     const withFlags = (flags: readonly string[]): string =>
       [format(line), ...[...flags, ...clusterFlags(options)].map(quoteForShell)].join(' ');
-    if (options.ownLogin === undefined) return withFlags([]);
     const words = splitMarkup(line.slice(1));
+    if (options.ownLogin === undefined)
+      return withFlags(isLeakWithoutBot && replaces(words) ? flagsFor(words, { keepsNewValue: true }) : []);
     const { name, rawArgs, isDryRun, hasAnswers } = previewRequest(commands, words);
     if (isForOwnLogin(name, rawArgs)) return withFlags(flagsFor(words, options.ownLogin));
     const runs = name === '' || (!hasAnswers && worksReadOnly(name, isDryRun));
@@ -29,14 +31,17 @@ export function suggestionFormatter(
   };
 }
 
+function replaces([, name]: readonly string[]): boolean {
+  return name === 'set' || name === 'rotate';
+}
+
 /** `--yes` isn't among them, because it was meant for another plan. */
 function flagsFor(
   words: readonly string[],
-  { storeAddress, files = new Map(), keepsNewValue }: OwnLoginFlags,
+  { storeAddress, files = new Map(), keepsNewValue }: Partial<OwnLoginFlags>,
 ): readonly string[] {
-  const replaces = ['set', 'rotate'].some((name) => name === words[1]);
   return [
-    ...(keepsNewValue && replaces && !words.includes('--no-rollback') ? ['--no-rollback'] : []),
+    ...(keepsNewValue && replaces(words) && !words.includes('--no-rollback') ? ['--no-rollback'] : []),
     ...(words.includes('--own-login') ? [] : ['--own-login']),
     ...(storeAddress ? ['--store-address', storeAddress] : []),
     ...(words[1] === 'new' ? [...files].flatMap(([key, file]) => ['--from-file', `${key}=${file}`]) : []),

@@ -485,7 +485,7 @@ test.each([
     'agrees',
     { types: ['y', 'wrong', 'y'] },
     {},
-    /offers to put v7 back.*enter the value next.*\n✗ [^\n]*crashes[^\n]*\n[^\n]*exit[^\n]*\n\nPut the old value back\?.*✓ Undid/s,
+    /offers the last working value.*enter the value next.*\n✗ [^\n]*crashes[^\n]*\n[^\n]*exit[^\n]*\n\nPut the old value back\?.*✓ Undid/s,
   ],
   [
     'asks for details',
@@ -515,6 +515,20 @@ test.each([
   const { code, text } = await run(`secret set ${app} api-key`, options);
   expect(text).toMatch(message);
   expect([code, value()]).toEqual([3, who === 'agrees' ? old : 'wrong']);
+});
+
+test.each(['rotate', 'set'])('a leak’s dry run suggests %s with --no-rollback', (name) => {
+  const format = suggestionFormatter(commands, { cluster: {} }, true);
+  expect(format(`/secret ${name} ${app} api-key`)).toMatch(/api-key --no-rollback --own-login$/);
+});
+
+test('after two wrong values, the offered undo restores the one that worked', async () => {
+  const { run, value, kubernetes } = await open();
+  const old = value();
+  kubernetes.setBehavior(app, { crashes: 'on new value' });
+  await run(`secret set ${app} api-key`, { types: ['y', 'wrong', 'n'] });
+  const { text } = await run(`secret set ${app} api-key`, { types: ['y', 'also-wrong', 'y'] });
+  expect(value(), text).toBe(old);
 });
 
 test('if the offered undo doesn’t cure the app, no second undo is suggested', async () => {

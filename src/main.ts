@@ -14,9 +14,8 @@ import { slackNames } from './app/connect/slack-names.ts';
 import { doctorArguments, runDoctor } from './app/doctor/doctor.ts';
 import { recordChecks } from './app/doctor/record-checks.ts';
 import { findInstallation, fromFeatures } from './app/features.ts';
-import { stoppedEarly } from './app/own-login/cards.ts';
+import { revokeFirst, stoppedEarly } from './app/own-login/cards.ts';
 import type { RunWrite } from './app/own-login/copy.ts';
-import { leakAdvice } from './app/own-login/leak.ts';
 import { offerOwnLogin } from './app/own-login/offer.ts';
 import { openOwnLoginMode } from './app/own-login/own-login.ts';
 import { suggestionFormatter } from './app/own-login/suggestions.ts';
@@ -146,7 +145,7 @@ async function dispatch(options: CliOptions): Promise<number> {
     print({ ...terminal, output }, answer);
     return answer.state === 'info' ? exitCodes.done : exitCodes.usage;
   }
-  if (adviseOnLeak(options)) return exitCodes.failed;
+  if (reportsLeakWithoutBot(options)) print({ ...terminal, output }, revokeFirst);
   try {
     skipWasmOptimisation();
     const chosen = offerOwnLogin(options, { commands, hasPerson: isInTerminal(), folder: userFolder() });
@@ -162,14 +161,10 @@ async function dispatch(options: CliOptions): Promise<number> {
   }
 }
 
-/** Returns whether it printed the steps. A repository that installs the bot gets the way to that bot instead. */
-function adviseOnLeak(options: CliOptions): boolean {
+function reportsLeakWithoutBot(options: CliOptions): boolean {
   const { name, rawArgs } = previewRequest(commands, options.words);
-  const card = options.output === 'text' && hasNoConfiguration(options) && leakAdvice(name, rawArgs);
-  if (!card || (options.ownLogin === undefined && findInstallation(userFolder()) !== undefined)) return false;
-  const ownLogin = { yes: false, storeAddress: undefined, ...options.ownLogin, keepsNewValue: true };
-  print({ ...terminal, output: 'text', style: styleFor({ ...options, ownLogin }) }, card);
-  return true;
+  const isReport = name === 'secret leaked' && isForOwnLogin(name, rawArgs);
+  return isReport && options.output === 'text' && hasNoConfiguration(options);
 }
 
 /** A command that asks nothing leaves the terminal alone, because it may run in the background. */

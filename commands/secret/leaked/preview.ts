@@ -40,7 +40,7 @@ export function leakPreviewCard(plan: BatchPlan, { before, isFrozen, frozen }: C
   const scope = describeBatchScope(state.scope);
   const free = rotations.filter(({ target }) => !frozen.has(target));
   const held = rotations.filter(({ target }) => frozen.has(target));
-  const tasks = [...inTodoOrder(plan.manual).map(taskOf), ...otherTasks(plan)];
+  const tasks = manualTasks(plan);
   if (rotations.length + tasks.length === 0)
     return {
       state: 'info',
@@ -129,7 +129,11 @@ const tasksByCause: Readonly<Record<ManualCause, string>> = {
   refused: 'can’t be rotated yet (see Details)',
 };
 
-function revocationOf({ what, origin }: PlannedManualStep): readonly string[] {
+export function manualTasks(plan: BatchPlan): readonly string[] {
+  return [...inTodoOrder(plan.manual).map(taskOf), ...otherTasks(plan)];
+}
+
+export function revocationOf({ what, origin }: PlannedManualStep): readonly string[] {
   return origin?.issuer === undefined ? [] : [`${what}: revoke it at ${origin.issuer} now`];
 }
 

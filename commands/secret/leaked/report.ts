@@ -14,6 +14,7 @@ import {
 } from '../../../src/workflows/rotation/leaks/record.ts';
 import { isPartlyFrozen } from './freeze.ts';
 import { leakPreviewCard } from './preview.ts';
+import { onlyRecords, recordOnly } from './record-only.ts';
 import { findSources, noteSource, reportAtSources } from './sources.ts';
 
 export async function reportLeak(
@@ -21,6 +22,7 @@ export async function reportLeak(
   { confirm = false, ...request }: Omit<BatchRequest, 'isLeak'> & { readonly confirm?: boolean | undefined },
 ): Promise<CommandReply> {
   const { plan, before, outline } = await planTypedBatch(context, { ...request, isLeak: true });
+  if (onlyRecords(context)) return recordOnly(context, plan);
   const { state } = plan;
   const planned = { kind: batchType.kind, state, ...outline };
   const isFrozen = await isPartlyFrozen(context, plan);

@@ -222,3 +222,12 @@ export function interruptedAnswer({ command, rawArgs }: Typed, hasWritten: boole
     : stoppedEarly();
   return { card: errorCard(error), facts: () => errorFacts(error) };
 }
+
+/** Comes before anything that can fail or wait. */
+export const revokeFirst: Card = {
+  state: 'warning',
+  title: 'If a vendor issued the key, revoke it there now',
+  lines: [
+    'The leak isn’t recorded yet. Until it is, don’t run `undo`, and give `rotate` and `set` the flag --no-rollback.',
+  ],
+};

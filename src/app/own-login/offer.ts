@@ -20,6 +20,6 @@ export function offerOwnLogin(options: CliOptions, { commands, hasPerson, folder
   const { name, isDryRun, rawArgs } = previewRequest(commands, options.words);
   const wouldHelp = !worksReadOnly(name, isDryRun) && isForOwnLogin(name, rawArgs);
   if (!wouldHelp || rawArgs['ownLogin'] === false || findInstallation(folder) !== undefined) return options;
-  const keepsNewValue = rawArgs['rollback'] === false;
+  const keepsNewValue = rawArgs['rollback'] === false || name === 'secret leaked';
   return { ...options, ownLogin: { yes: false, storeAddress: undefined, keepsNewValue } };
 }

@@ -16,18 +16,23 @@ import { isBatchTarget } from '../../workflows/rotation/rotate-target.ts';
 type Arguments = Readonly<Record<string, unknown>>;
 
 const jobsOfTheBot: Readonly<Record<string, string>> = {
-  'secret leaked': 'handling a leak',
   'secret adopt': 'a pull request',
   'secret remove': 'a pull request',
 };
 
 /** Names the part of a request that needs the bot, if any. */
-function findJobOfTheBot(name: string, { target, auto, properties }: Arguments): string | undefined {
+function findJobOfTheBot(name: string, { target, auto, properties, ...rest }: Arguments): string | undefined {
   if (!worksWithOwnLogin(name)) return jobsOfTheBot[name] ?? 'this command';
+  if (name === 'secret leaked') return findJobInLeak(rest);
   if (name === 'secret rotate' && isBatchTarget(String(target).trim().replaceAll(' ', ',')))
     return 'rotating several secrets at once';
   if (name === 'secret new' && [properties ?? []].flat().length > 0) return 'a pull request for new keys';
   return auto === true ? 'a schedule' : undefined;
+}
+
+/** An own login only records a leak. A dry run shows the bot's plan, and needs no login that can write. */
+function findJobInLeak(args: Arguments): string | undefined {
+  return ['withdraw', 'replaced', 'dryRun'].some((flag) => args[flag]) ? 'closing a leak' : undefined;
 }
 
 export function isForOwnLogin(name: string, rawArgs: Arguments): boolean {

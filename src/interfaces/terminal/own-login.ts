@@ -2,7 +2,7 @@
 
 import { type CliOptions, hasNoConfiguration, type OwnLoginFlags, parseFlags } from './command-line.ts';
 
-const changes = ['rotate', 'set', 'sync', 'undo', 'policy', 'new', 'revoked', 'dismiss'];
+const changes = ['rotate', 'set', 'sync', 'undo', 'policy', 'new', 'leaked', 'revoked', 'dismiss'];
 
 export function worksWithOwnLogin(name: string): boolean {
   return changes.some((each) => name === `secret ${each}`);

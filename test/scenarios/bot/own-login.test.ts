@@ -517,6 +517,28 @@ test.each([
   expect([code, value()]).toEqual([3, who === 'agrees' ? old : 'wrong']);
 });
 
+test('a leak is only recorded, and a crash then doesn’t restore its value', async () => {
+  const { run, value, vault, kubernetes } = await open();
+  const leaked = value();
+  const report = `secret leaked ${app} api-key`;
+  expect((await run(report, { types: ['n'] })).writes).toEqual([]);
+  const { code, text, writes } = await run(report, { types: ['y'] });
+  expect(text).toContain('Recorded the leak');
+  expect({ code, writes }).toEqual({ code: 1, writes: [`PATCH /v1/kv/metadata/${app}`] });
+  expect((await run(`secret todo ${app}`)).text).toContain('has leaked');
+  kubernetes.setBehavior(app, { crashes: 'on new value' });
+  expect((await run(rotate)).code).toBe(3);
+  expect(vault.read(app).data['api-key']).not.toBe(leaked);
+});
+
+test('a leak names the vendor first, and doesn’t repeat a value that was typed as a key', async () => {
+  const { run } = await open();
+  expect((await run('secret leaked media/plex claim-token')).text).toMatch(/revoke it at Plex.*Recorded/s);
+  const { code, text } = await run('secret leaked media/plex hunter2');
+  expect(code).toBe(1);
+  expect(text).not.toContain('hunter2');
+});
+
 test.each(['rotate', 'set'])('a leak’s dry run suggests %s with --no-rollback', (name) => {
   const format = suggestionFormatter(commands, { cluster: {} }, true);
   expect(format(`/secret ${name} ${app} api-key`)).toMatch(/api-key --no-rollback --own-login$/);

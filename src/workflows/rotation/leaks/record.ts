@@ -165,7 +165,7 @@ interface LeakWrite {
 }
 
 /** There are none once a rotation has begun, because its new values haven't leaked. */
-function unrecordedPaths({
+export function unrecordedPaths({
   isLeak,
   current,
   rotations,

@@ -82,7 +82,7 @@ function describeWayBack(
       ? `A wrong value can take the app down. Chatelaine then offers the last working value, unless that has leaked or was revoked.`
       : 'A wrong value can take the app down, and stays until you undo the change yourself.';
   return isPermitted
-    ? `If the new value breaks a healthy app, Chatelaine reads v${version} with your token, and restores it. To prevent that, add --no-rollback.`
+    ? `If the new value breaks a healthy app, Chatelaine reads v${version} with your token, and restores it unless it has leaked. To prevent that, add --no-rollback.`
     : `If the new value breaks an app, Chatelaine can’t restore v${version}, because your token lacks \`read\` or \`update\` on this path.`;
 }
 
@@ -94,7 +94,7 @@ export function guidedPlan({ rawArgs }: Typed, card: Card, assumption: KeyAssump
   const assumed = assumption?.how === 'generate' ? assumption.lines : [];
   return {
     ...card,
-    title: `Plan for ${String(rawArgs['target'])}`,
+    title: `Plan for ${String(rawArgs['target'] ?? 'the leak')}`,
     lines: [...assumed, ...(card.lines ?? []).filter((line) => line !== unchangedLine)],
   };
 }

@@ -5,6 +5,7 @@ import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
+import { isPasswordLike } from '../../core/value-shapes.ts';
 import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 import { typedCommand } from '../../interfaces/dispatcher/help.ts';
 import { quoteForShell, splitMarkup } from '../../interfaces/terminal/shell-commands.ts';
@@ -62,5 +63,9 @@ function inPod(cli: string, { command, rawArgs }: Typed, more: readonly string[]
   const { plan: _plan, ownLogin: _ownLogin, fromFile, ...args } = rawArgs;
   const { line } = typedCommand(command, fromFile === undefined ? args : { ...args, fromFile: '-' });
   const redirect = fromFile === undefined ? [] : ['< FILE'];
-  return `\`${[cli, ...splitMarkup(line).map(quoteForShell), ...more, ...redirect].join(' ')}\``;
+  // Someone who reports a leak may type the value itself.
+  const words = splitMarkup(line).map((word) =>
+    command.name === 'secret leaked' && isPasswordLike(word) ? 'KEY' : word,
+  );
+  return `\`${[cli, ...words.map(quoteForShell), ...more, ...redirect].join(' ')}\``;
 }

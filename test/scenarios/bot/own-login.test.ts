@@ -194,7 +194,7 @@ test('a secret in a KV v1 mount is refused for that reason', async () => {
     ['secret new media/legacy', 2],
   ] as const) {
     const { code, text, writes } = await run(line);
-    expect.soft(text).toContain('uses KV v1');
+    expect(text).toContain('uses KV v1');
     expect.soft([code, writes]).toEqual([exitCode, []]);
   }
 });
@@ -534,9 +534,12 @@ test('a leak is only recorded, and a crash then doesn’t restore its value', as
 test('a leak names the vendor first, and doesn’t repeat a value that was typed as a key', async () => {
   const { run } = await open();
   expect((await run('secret leaked media/plex claim-token')).text).toMatch(/revoke it at Plex.*Recorded/s);
-  const { code, text } = await run('secret leaked media/plex hunter2');
-  expect(code).toBe(1);
-  expect(text).not.toContain('hunter2');
+  const token = 'Zq8Lw2Xv7Nb4Kd9Rt3Hy6Mc1Pf5Js0Ga';
+  for (const word of ['hunter2', '--key hunter2', token, `--key ${token}`]) {
+    const { text, writes } = await run(`secret leaked media/plex ${word}`);
+    expect(writes).toEqual([]);
+    expect.soft(text).not.toMatch(/hunter2|Zq8/);
+  }
 });
 
 test.each(['rotate', 'set'])('a leak’s dry run suggests %s with --no-rollback', (name) => {

@@ -8,6 +8,7 @@ import type { SyncedSecret, UnsupportedRead } from '../../../core/ports/secret-s
 import { credentialsPath, type StaticRole } from '../../../core/ports/vault.ts';
 import type { UnsupportedPath } from '../../../core/reasons/unsupported-names.ts';
 import { quoteIfWord } from '../../../core/text.ts';
+import { isPasswordLike } from '../../../core/value-shapes.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { appliesInCluster, type FreezeScope, scopeParts } from '../../../engine/permissions/freeze-scope.ts';
 import { compilePattern } from '../../../engine/permissions/patterns.ts';
@@ -55,10 +56,12 @@ export function selectSecrets(context: RequestContext, scope: FreezeScope): read
 }
 
 export function emptyScopeError(scope: FreezeScope): ChatelaineError {
+  // Someone who reports a leak may type the value itself.
+  const shown = isPasswordLike(scope) ? 'a word that looks like a password' : quoteIfWord(scope);
   return new ChatelaineError({
     code: 'no-such-secret',
-    activity: `selecting the secrets in ${scope}`,
-    problem: `none of the secrets that you can access match ${quoteIfWord(scope)}`,
+    activity: 'selecting the secrets',
+    problem: `none of the secrets that you can access match ${shown}`,
     state: 'Nothing was changed.',
     next: say`Specify a namespace, a secret, a Vault path or a pattern such as \`media/*\`. To see your secrets, run ${suggest('secret list')}.`,
   });

@@ -5,6 +5,7 @@ import { closestMatch } from '../../../core/closest-match.ts';
 import { adviceOf, amendError, ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import { KeyName, Namespace, type VaultPath } from '../../../core/names/names.ts';
 import { listKeys } from '../../../core/text.ts';
+import { isPasswordLike } from '../../../core/value-shapes.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import type { FreezeScope } from '../../../engine/permissions/freeze-scope.ts';
 import { maySupplyKey, namesKey } from '../../../engine/permissions/unsupported-paths.ts';
@@ -44,7 +45,7 @@ export async function separateKeys(
     throw new ChatelaineError({
       code: 'bad-argument',
       activity: `selecting the secrets in ${first}`,
-      problem: `it is unclear what has leaked, because ${listKeys(found)} is a key in ${first}, and ${listKeys(remaining.slice(1))} isn’t`,
+      problem: `it is unclear what has leaked, because ${listKeys(found)} is a key in ${first}, and ${remaining.some(isPasswordLike) ? 'another word' : listKeys(remaining.slice(1))} isn’t`,
       state: 'Nothing was changed.',
       next: 'Check the spelling, and report each scope in a command of its own. To report the same key in several scopes, use --key.',
     });
@@ -189,7 +190,7 @@ function missingKeysError(scope: string, keys: readonly KeyName[], hint = ''): C
   return new ChatelaineError({
     code: 'no-such-property',
     activity: `selecting the secrets in ${scope}`,
-    problem: `Vault has no key named ${listKeys(keys)} for ${scope}`,
+    problem: `Vault has no ${keys.some(isPasswordLike) ? 'such key' : `key named ${listKeys(keys)}`} for ${scope}`,
     state: 'Nothing was changed.',
     next: `${hint}Use the key’s name in Vault, or leave out --key to report everything.`,
   });

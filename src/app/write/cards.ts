@@ -103,6 +103,7 @@ export function resultCard(written: readonly WrittenPath[], skipped: readonly st
       ...more.map((each) => `${each}.`),
       ...skipped.map((where) => `The source has no key for ${where}, so nothing was written there.`),
       ...(written.some(({ hasReceipt }) => hasReceipt !== undefined) ? [next] : []),
+      'If Chatelaine’s message has ended, nothing delivers this version: run `secret sync` for its app.',
     ],
   };
 }

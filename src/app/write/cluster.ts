@@ -24,7 +24,9 @@ const ExternalSecret = z.object({
       .object({
         name: z.string().optional(),
         creationPolicy: z.string().optional(),
-        template: z.object({ type: z.string().optional() }).optional(),
+        template: z
+          .object({ type: z.string().optional(), data: z.record(z.string(), z.string()).nullish() })
+          .optional(),
       })
       .prefault({}),
   }),

@@ -7,7 +7,7 @@ import type { ExternalSecret, OwnCluster } from './cluster.ts';
 import type { Entry } from './enter.ts';
 import { askAgain, refusal } from './errors.ts';
 import { type Payload, secretPayloads, versionPayload } from './payloads.ts';
-import { findSecretProblems } from './secret-problems.ts';
+import { findSecretProblems, makerOf } from './secret-problems.ts';
 import type { OwnVault } from './vault.ts';
 
 interface Sources extends Pick<Entry, 'questions' | 'warn'> {
@@ -40,5 +40,14 @@ export async function readCopiedValues(line: WriteLine, sources: Sources): Promi
       throw refusal(problem, `${next} Then run the line in Chatelaine’s message.`);
     sources.warn(`${sentence(problem)} ${next}`);
   }
-  return secretPayloads(line, source, new Map(secrets.map(({ metadata, data }) => [metadata.name, data])));
+  const all = sources.externalSecrets;
+  return secretPayloads(
+    line,
+    source,
+    new Map(secrets.map(({ metadata, data }) => [metadata.name, data])),
+    (secret, key) =>
+      (source.externalSecrets.length === 1 ? all[0] : makerOf(secret, all))?.spec.target.template?.data?.[
+        key
+      ],
+  );
 }

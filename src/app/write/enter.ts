@@ -72,10 +72,17 @@ export async function enterValues(
   return payloads;
 }
 
-function toValue({ warn }: Entry, key: KeyName, text: string): SecretValue {
-  const { value, notes } = valueInText(text);
+async function toValue(entry: Entry, key: KeyName, text: string): Promise<SecretValue> {
+  const { value, notes } = valueInText(text.replace(/^([^\r\n]*)[\r\n]+$/, '$1'));
   if (value === '') throw refusal(`the value of ${key} is empty`, again);
-  for (const note of notes) warn(`${key}: ${fileNotes[note]}`);
+  // One clipboard carries both the line and the value.
+  if (/^\s*chatelaine\s+write\s[^\n]*--after\b/.test(value))
+    throw refusal(
+      `you pasted the command as the value of ${key}`,
+      'Run the line again, and then copy the value.',
+    );
+  for (const note of notes) entry.warn(`${key}: ${fileNotes[note]}`);
+  if (notes.includes('white-space')) await entry.confirm('Write it anyway?');
   return new SecretValue(value);
 }
 

@@ -68,12 +68,13 @@ interface Place {
 
 /**
  * Checks every key of every Secret before anything is written. A path for which the Secrets have no key gets an empty
- * payload. Throws if the next sync would drop or change a value.
+ * payload. Throws if the next sync would drop or change a value. `templateText` is that of a key in the new Secret.
  */
 export function secretPayloads(
   line: WriteLine,
   source: SecretSource,
   secrets: ReadonlyMap<string, SecretData>,
+  templateText: (secret: string, key: string) => string | undefined,
 ): readonly Payload[] {
   if (line.isRepair) assertHasKeys(line, secrets);
   const values = new Map(line.writes.map((write) => [write, new Map<string, string>()]));
@@ -81,7 +82,8 @@ export function secretPayloads(
     [...data].map(([key, value]) => ({ secret, key, value })),
   );
   for (const { secret, key, value } of all) {
-    for (const { write, name, encoding } of placesOf(line, source, secret, key)) {
+    const mayStay = isConstant(templateText(secret, key), value);
+    for (const { write, name, encoding } of placesOf(line, source, { secret, key, mayStay })) {
       const text = textOf(key, value, encoding);
       if ((values.get(write)?.get(name) ?? text) !== text)
         throw refusal(
@@ -92,6 +94,12 @@ export function secretPayloads(
     }
   }
   return [...values].map(([write, each]) => payloadOf(write, each));
+}
+
+function isConstant(text: string | undefined, value: SecretValue): boolean {
+  return (
+    typeof text === 'string' && !text.includes('{{') && Buffer.from(text).toString('base64') === value.open()
+  );
 }
 
 function assertHasKeys({ writes }: WriteLine, secrets: ReadonlyMap<string, SecretData>): void {
@@ -108,8 +116,7 @@ function assertHasKeys({ writes }: WriteLine, secrets: ReadonlyMap<string, Secre
 function placesOf(
   { writes, isRepair }: WriteLine,
   { except = [] }: SecretSource,
-  secret: string,
-  key: string,
+  { secret, key, mayStay }: { readonly secret: string; readonly key: string; readonly mayStay: boolean },
 ): readonly Place[] {
   const isThisKey = (each: { readonly secret: string; readonly key: string } | undefined): boolean =>
     each?.secret === secret && each.key === key;
@@ -127,7 +134,7 @@ function placesOf(
       .filter((each) => each.secret === secret)
       .map(({ encoding }) => ({ write, name: key, encoding })),
   );
-  if (rest.length > 0 || isRepair) return rest;
+  if (rest.length > 0 || isRepair || mayStay) return rest;
   throw refusal(
     `a sync would drop ${quote(key, 253)} from the Secret ${secret}, or replace its value`,
     `Make the ExternalSecret read that key from a new place in Vault. ${askAgain}`,

@@ -8,8 +8,12 @@ export interface SecretProblem {
   readonly next: string;
 }
 
+export function makerOf(secret: string, all: readonly ExternalSecret[]): ExternalSecret | undefined {
+  return all.find(({ metadata, spec }) => (spec.target.name ?? metadata.name) === secret);
+}
+
 export function findSecretProblems(secret: Secret, all: readonly ExternalSecret[]): readonly SecretProblem[] {
-  const same = all.find(({ metadata, spec }) => (spec.target.name ?? metadata.name) === secret.metadata.name);
+  const same = makerOf(secret.metadata.name, all);
   // If the app moves to a Secret of another name, any of its ExternalSecrets may make that.
   return [...typeProblem(secret, same ? [same] : all), ...(same ? ownerProblem(secret, same) : [])];
 }
@@ -39,7 +43,10 @@ function ownerProblem({ metadata }: Secret, maker: ExternalSecret): readonly Sec
   return [
     {
       problem: `the Secret ${metadata.name} belongs to the ${oneLine(`${owner.kind} ${owner.name}`)}, so External Secrets can’t take it over`,
-      next: 'Set `spec.target.creationPolicy: Orphan` in the ExternalSecret. Removing the old owner later deletes the Secret, so run `sync` right after that.',
+      next:
+        owner.kind === 'ExternalSecret'
+          ? 'Give the new Secret another name with `spec.target.name`, and ask again with --from-secret.'
+          : 'Set `spec.target.creationPolicy: Orphan` in the ExternalSecret. Removing the old owner later deletes the Secret, so run `sync` right after that.',
     },
   ];
 }

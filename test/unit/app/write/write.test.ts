@@ -79,7 +79,10 @@ describe('entered values', () => {
   test('are written with their receipt, and the line works once', async () => {
     const path = newPath({ A: 'old', other: 'stays', smtp: { user: 'stays' } });
     const line = await printed(`kv/${path} A smtp/password --generate B=hex:64 --after 1`);
-    expect((await run(line, { types: ['s3cret-a', 's3cret-b'] })).code).toBe(0);
+    expect(await run(line, { types: ['s3cret-a', 's3cret-b'] })).toEqual({
+      code: 0,
+      text: expect.stringContaining('message has ended'),
+    });
     expect(valuesAt(path)).toEqual({
       A: 's3cret-a',
       B: expect.stringMatching(/^[0-9a-f]{64}$/),
@@ -94,6 +97,12 @@ describe('entered values', () => {
     expect(await run(line, { types: [] })).toEqual(refused('but the newest is 2'));
   });
 
+  test('lose the blank line after a file’s only line', async () => {
+    const path = newPath();
+    await run(`${await printed(`kv/${path} A --after 0`)} --from-file A=-`, { piped: 's3cret\n\n' });
+    expect(valuesAt(path)).toEqual({ A: 's3cret' });
+  });
+
   test('don’t overwrite a version that appears at the prompt', async () => {
     const path = newPath({ A: 'old' });
     const typeLate = () => `s3cret${world.vault.write(path, { A: 'theirs' }, 'test')}`;
@@ -106,6 +115,12 @@ describe('entered values', () => {
   test.each([
     ['a paste of several lines', { types: ['s3cret-a', 's3cret\rs3cret'] }, 'several lines'],
     ['an empty value', { types: ['s3cret-a', ''] }, 'is empty'],
+    [
+      'the line as a value',
+      { types: ['s3cret-a', 'chatelaine write kv/a A --after 0'] },
+      'pasted the command',
+    ],
+    ['no to a stray space', { types: ['s3cret-a', 's3cret ', 'n'] }, 'You stopped'],
     ['Ctrl-C', { types: ['s3cret-a'] }, 'You stopped'],
     ['too many piped lines', { piped: 's3cret\ns3cret\ns3cret\n' }, 'more lines'],
     ['too few piped lines', { piped: 's3cret\n' }, 'fewer lines'],
@@ -365,6 +380,29 @@ describe('a copy from a Secret', () => {
     });
     expect((await run(`${await printed(`kv/${path} A --after 1 ${source} --repair`)} --yes`)).code).toBe(0);
     expect(valuesAt(path)).toEqual({ A: 's3cret' });
+  });
+
+  test.each([
+    ['UTC', { A: 's3cret' }],
+    ['CET', undefined],
+  ])('leaves out the constant %s only if the Secret has the same value', async (TZ, expected) => {
+    const { path, source } = newApp({ A: 's3cret', TZ: 'UTC' }, {}, { template: { data: { TZ } } });
+    await run(`${await printed(`kv/${path} A --after 0 ${source}`)} --yes`);
+    expect(valuesAt(path)).toEqual(expected);
+  });
+
+  test('advises another name if an ExternalSecret owns the Secret', async () => {
+    const { name, uid } = world.kubernetes.object('ExternalSecret', 'media', 'jellyfin').metadata;
+    const owner = {
+      apiVersion: 'external-secrets.io/v1',
+      kind: 'ExternalSecret',
+      name,
+      uid,
+      controller: true,
+    };
+    const { path, source } = newApp({ A: 's3cret' }, { metadata: { ownerReferences: [owner] } });
+    const line = await printed(`kv/${path} --after 0 ${source}`);
+    expect(await run(line, { types: ['y'] })).toEqual(refused('another name'));
   });
 
   const ownedBy = () => {

@@ -45,7 +45,7 @@ export async function separateKeys(
     throw new ChatelaineError({
       code: 'bad-argument',
       activity: `selecting the secrets in ${first}`,
-      problem: `it is unclear what has leaked, because ${listKeys(found)} is a key in ${first}, and ${remaining.some(isPasswordLike) ? 'another word' : listKeys(remaining.slice(1))} isn’t`,
+      problem: `it is unclear what has leaked, because ${listKeys(found)} is a key in ${first}, and ${listTyped(remaining.slice(1))} isn’t`,
       state: 'Nothing was changed.',
       next: 'Check the spelling, and report each scope in a command of its own. To report the same key in several scopes, use --key.',
     });
@@ -190,7 +190,7 @@ function missingKeysError(scope: string, keys: readonly KeyName[], hint = ''): C
   return new ChatelaineError({
     code: 'no-such-property',
     activity: `selecting the secrets in ${scope}`,
-    problem: `Vault has no ${keys.some(isPasswordLike) ? 'such key' : `key named ${listKeys(keys)}`} for ${scope}`,
+    problem: `Vault has no key named ${listTyped(keys)} for ${scope}`,
     state: 'Nothing was changed.',
     next: `${hint}Use the key’s name in Vault, or leave out --key to report everything.`,
   });
@@ -212,6 +212,11 @@ export async function unknownWordError(
     problem: `${error.problem}, and ${scope} has no key of that name in Vault`,
     next: suggestKeys([key], selections).trimEnd() || adviceOf(error),
   });
+}
+
+/** Someone who reports a leak may type the value itself. */
+function listTyped(words: readonly string[]): string {
+  return listKeys(words.map((word) => (isPasswordLike(word) ? '(hidden)' : word)));
 }
 
 const maxListedKeys = 10;

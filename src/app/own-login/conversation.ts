@@ -266,7 +266,7 @@ function showAndAsk(
 
 /** `--rereads` has already answered the question that the other buttons ask. */
 async function chooseAmong(
-  { questions, assumption, offeredAfter }: Conversation,
+  { questions, offeredAfter }: Conversation,
   { rawArgs, command: { name } }: DispatchRequest,
   all: readonly Action[],
 ): Promise<Action | undefined> {
@@ -276,8 +276,6 @@ async function chooseAmong(
   const [only, another] = choices;
   if (only === undefined) return undefined;
   if (another !== undefined) return questions.choose(choices);
-  // Pasting the vendor's value confirms the plan.
-  if (assumption?.how === 'enter') return only;
   const hint = name === 'secret set' && !('fromFile' in rawArgs) ? ' You enter the value next.' : '';
   return (await questions.confirm(offeredAfter ? undoQuestion : `${only.label}?${hint}`)) ? only : undefined;
 }
@@ -310,12 +308,9 @@ async function runPlan(
 }
 
 function showChangedPlan(conversation: Conversation, request: DispatchRequest): Promise<CommandReply> {
-  const { questions, assumption } = conversation;
-  questions.show({ state: 'warning', title: 'The plan has changed since you saw it' });
+  conversation.questions.show({ state: 'warning', title: 'The plan has changed since you saw it' });
   const { plan: _plan, ...rawArgs } = request.rawArgs;
-  // A value is only asked for once, so it can't confirm a second plan.
-  const kept = assumption?.how === 'enter' ? undefined : assumption;
-  return converse({ ...conversation, assumption: kept }, { ...request, rawArgs });
+  return converse(conversation, { ...request, rawArgs });
 }
 
 /** `set` doesn't ask where a key comes from, but a dry run of its rotation does. */

@@ -15,11 +15,10 @@ export function readOnce(read: ValueFiles['read']): ValueFiles['read'] {
   };
 }
 
-/** `fromFiles` has the values that need no prompt. `confirmsPlan` says whether the prompt is the plan's only question. */
+/** `fromFiles` has the values that need no prompt. */
 export function promptOnce(
   questions: Questions,
   fromFiles: ReadonlyMap<string, FileValue>,
-  confirmsPlan: () => boolean,
 ): NonNullable<ValueFiles['prompt']> {
   const entered = new Map<string, ReadonlyMap<KeyName, FileValue>>();
   return async ({ where, keys, review }) => {
@@ -31,8 +30,7 @@ export function promptOnce(
     const open = keys.filter((key) => !fromFiles.has(key));
     if (open.length > 0) await review();
     const values = new Map<KeyName, FileValue>();
-    for (const key of keys)
-      values.set(key, fromFiles.get(key) ?? (await askForValue(questions, key, where, confirmsPlan())));
+    for (const key of keys) values.set(key, fromFiles.get(key) ?? (await askForValue(questions, key, where)));
     entered.set(id, values);
     return values;
   };
@@ -40,18 +38,9 @@ export function promptOnce(
 
 const fileAdvice = 'Pass it with --from-file: FILE for `set`, or KEY=FILE for `new`.';
 
-async function askForValue(
-  questions: Questions,
-  key: KeyName,
-  where: string,
-  confirmsPlan: boolean,
-): Promise<FileValue> {
+async function askForValue(questions: Questions, key: KeyName, where: string): Promise<FileValue> {
   if (!questions.hasPerson) throw valueFileError(`there is no terminal to ask for ${key}`, fileAdvice);
-  const purpose = confirmsPlan ? 'to run this plan, or press Enter to stop' : `for ${where}`;
-  const text = await questions.askHidden(`Enter ${key} ${purpose}. It won’t be shown.`);
+  const text = await questions.askHidden(`Enter ${key} for ${where}. It won’t be shown.`);
   if (text === undefined) throw valueFileError('the value has several lines', fileAdvice);
-  // Out of habit, someone may answer as they do for other plans.
-  if (confirmsPlan && /^(?:y|yes|n|no|)$/i.test(text.trim()))
-    throw valueFileError('you didn’t enter a value', 'Run the command again once you have one.');
   return toFileValue(text, 'Run the command again.');
 }

@@ -436,8 +436,12 @@ test('rotate asks for a vendor’s value, but only a person, and only if that is
     [`${line} other`, { types: [''] }],
   ] as const)
     expect.soft((await run(typed, options)).text).not.toContain('It won’t be shown');
-  expect((await run(line, { types: ['y'] })).writes).toEqual([]);
-  const { code, text } = await run(line, { types: ['from-the-vendor'] });
+  for (const types of [
+    ['from-the-vendor', ''],
+    ['y', ''],
+  ])
+    expect((await run(line, { types })).writes).toEqual([]);
+  const { code, text } = await run(line, { types: ['y', 'from-the-vendor'] });
   expect(text).toMatch(
     /Restart .*from Cloudflare.*https:\/\/dash\.cloudflare\.com.*Enter api-token.*✓ Set.*then revoke the old one/s,
   );
@@ -456,14 +460,14 @@ test('entering: set hides a token that is pasted too early, and says to revoke t
 test('entering: rotate asks for a value that comes from elsewhere', async () => {
   const { run, annotate, value } = await open();
   await annotate(app, { 'chatelaine-locations': 'api-key=shared' });
-  const { text } = await run(rotate, { types: ['from-the-database'] });
+  const { text } = await run(rotate, { types: ['y', 'from-the-database'] });
   expect(value(), text).toBe('from-the-database');
 });
 
 test('every command that is offered for a vendor’s token runs, and one of them closes its to-do item', async () => {
   const { run } = await open();
   const todo = async () => (await run('secret todo media')).text;
-  const replaced = await run('secret rotate media/plex claim-token', { types: ['from-the-vendor'] });
+  const replaced = await run('secret rotate media/plex claim-token', { types: ['y', 'from-the-vendor'] });
   expect(await todo()).toMatch(/old value of claim-token/);
   const unknown = await run('secret rotate media/plex other');
   expect(unknown.text).toContain('secret new media/plex other (requires the bot)');
@@ -570,13 +574,13 @@ test('if the offered undo doesn’t cure the app, no second undo is suggested', 
 
 test('rotate --no-rollback doesn’t offer the old value, even after it has asked for a vendor’s', async () => {
   const { run, kubernetes } = await open();
-  for (const [target, key, typed] of [
+  for (const [target, key, ...typed] of [
     [app, 'api-key', 'y'],
-    ['media/plex', 'claim-token', 'from-the-vendor'],
+    ['media/plex', 'claim-token', 'y', 'from-the-vendor'],
   ]) {
     kubernetes.setBehavior(target, { crashes: 'on new value' });
     const line = `secret rotate ${target} ${key} --no-rollback`;
-    const { code, text, reads } = await run(line, { types: [typed, 'y'] });
+    const { code, text, reads } = await run(line, { types: [...typed, 'y'] });
     expect.soft(text).not.toMatch(/secret undo|value back\?/);
     expect.soft([code, reads], text).toEqual([3, []]);
   }

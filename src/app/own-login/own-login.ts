@@ -57,7 +57,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
   let vaultConfirmation: Promise<void> | undefined;
   let running: DispatchRequest | undefined;
   const isGuided = questions.hasPerson && !yes && options.output === 'text';
-  const prompt = promptOnce(questions, fromFiles);
+  const prompt = promptOnce(questions, fromFiles, isGuided);
   const screen = new Screen(questions, isGuided);
   const conversationWith = (runner: TerminalRunner, keepsNewValue: boolean): Conversation => ({
     dispatcher: runner.dispatcher,

@@ -19,6 +19,7 @@ export function readOnce(read: ValueFiles['read']): ValueFiles['read'] {
 export function promptOnce(
   questions: Questions,
   fromFiles: ReadonlyMap<string, FileValue>,
+  isGuided: boolean,
 ): NonNullable<ValueFiles['prompt']> {
   const entered = new Map<string, ReadonlyMap<KeyName, FileValue>>();
   return async ({ where, keys, review }) => {
@@ -30,7 +31,8 @@ export function promptOnce(
     const open = keys.filter((key) => !fromFiles.has(key));
     if (open.length > 0) await review();
     const values = new Map<KeyName, FileValue>();
-    for (const key of keys) values.set(key, fromFiles.get(key) ?? (await askForValue(questions, key, where)));
+    for (const key of keys)
+      values.set(key, fromFiles.get(key) ?? (await askForValue(questions, key, where, isGuided)));
     entered.set(id, values);
     return values;
   };
@@ -38,9 +40,23 @@ export function promptOnce(
 
 const fileAdvice = 'Pass it with --from-file: FILE for `set`, or KEY=FILE for `new`.';
 
-async function askForValue(questions: Questions, key: KeyName, where: string): Promise<FileValue> {
+const doubts = [
+  [/^(?:y|yes|n|no)$/i, 'looks like an answer to a question'],
+  [/^\s|\s$/, 'starts or ends with white space'],
+] as const;
+
+async function askForValue(
+  questions: Questions,
+  key: KeyName,
+  where: string,
+  isGuided: boolean,
+): Promise<FileValue> {
   if (!questions.hasPerson) throw valueFileError(`there is no terminal to ask for ${key}`, fileAdvice);
   const text = await questions.askHidden(`Enter ${key} for ${where}. It won’t be shown.`);
   if (text === undefined) throw valueFileError('the value has several lines', fileAdvice);
-  return toFileValue(text, 'Run the command again.');
+  const value = toFileValue(text, 'Run the command again.');
+  const doubt = isGuided && doubts.find(([pattern]) => pattern.test(text))?.[1];
+  if (doubt && !(await questions.confirm(`The value ${doubt}. Write it anyway?`)))
+    throw valueFileError(`the value ${doubt}`, 'Run the command again.');
+  return value;
 }

@@ -439,6 +439,8 @@ test('rotate asks for a vendor’s value, but only a person, and only if that is
   for (const types of [
     ['from-the-vendor', ''],
     ['y', ''],
+    ['y', 'y', 'n'],
+    ['y', 'from-the-vendor ', 'n'],
   ])
     expect((await run(line, { types })).writes).toEqual([]);
   const { code, text } = await run(line, { types: ['y', 'from-the-vendor'] });

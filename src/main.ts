@@ -181,7 +181,7 @@ function isInTerminal(): boolean {
 /** Returns undefined if standard input isn't a terminal. Like a terminal, it signals the whole process group. */
 function quietTerminal(): QuietInput | undefined {
   if (process.stdin.isTTY)
-    quietInput ??= new QuietInput(process.stdin, systemClock, (signal) => process.kill(0, signal));
+    quietInput ??= new QuietInput(process.stdin, terminal.writeError, (signal) => process.kill(0, signal));
   return quietInput;
 }
 
@@ -490,7 +490,8 @@ function interrupted(): ChatelaineError {
     code: 'stopping',
     activity: 'running the command',
     problem: 'the command was interrupted',
-    state: 'If an operation had started, a bot pod will finish it.',
+    state:
+      'If an operation had started, a bot pod will finish it. A wait for a value that wasn’t written is cancelled.',
     next: say`Run ${suggest('secret status')} to check the result.`,
   });
 }

@@ -1,28 +1,28 @@
 /** Keeps a terminal's echo off between questions, so that a value that is pasted too early never appears. */
 
 import { PassThrough } from 'node:stream';
-import type { Clock } from '../../core/clock.ts';
 
 const [ctrlC, ctrlZ] = ['\u0003', '\u001a'];
-
-/** After a pause of this length, input no longer belongs to the line that was being discarded. */
-const pauseMs = 700;
 
 /** Stands in for the terminal, and discards what no question reads. Node restores the terminal when it exits. */
 export class QuietInput extends PassThrough {
   readonly isTTY = true;
   readonly #terminal: NodeJS.ReadStream;
-  readonly #clock: Clock;
+  readonly #tell: (text: string) => void;
   readonly #raise: (signal: NodeJS.Signals) => void;
   #isSilenced = false;
   #isAsking = false;
-  #discardsUntil = 0;
+  #isDiscardingLine = false;
 
   /** `raise` sends the signals that a terminal in raw mode no longer sends. */
-  constructor(terminal: NodeJS.ReadStream, clock: Clock, raise: (signal: NodeJS.Signals) => void) {
+  constructor(
+    terminal: NodeJS.ReadStream,
+    tell: (text: string) => void,
+    raise: (signal: NodeJS.Signals) => void,
+  ) {
     super();
     this.#terminal = terminal;
-    this.#clock = clock;
+    this.#tell = tell;
     this.#raise = raise;
   }
 
@@ -42,12 +42,23 @@ export class QuietInput extends PassThrough {
   }
 
   #receive(chunk: Buffer): void {
-    const now = this.#clock.now();
     if (chunk.includes(ctrlZ)) this.#suspend();
-    else if (this.#isAsking && now >= this.#discardsUntil) this.write(chunk);
-    else if (chunk.includes(ctrlC)) this.#raise('SIGINT');
-    // If a prompt opens in the middle of a value, it must not take the rest for the whole.
-    else this.#discardsUntil = /[\r\n]$/.test(chunk.toString()) ? 0 : now + pauseMs;
+    else if (this.#isAsking && !this.#isDiscardingLine) this.write(chunk);
+    else if (chunk.includes(ctrlC)) this.#interrupt();
+    else this.#discard(chunk);
+  }
+
+  /** If a prompt opens in the middle of a value, it must not take the rest for the whole. */
+  #discard(chunk: Buffer): void {
+    this.#isDiscardingLine = !/[\r\n]$/.test(chunk.toString());
+    if (this.#isAsking && !this.#isDiscardingLine)
+      this.#tell('\nThat line began before the question, so it wasn’t used. Enter it again.\n> ');
+  }
+
+  /** A second Ctrl-C kills the process, which then can't restore the terminal. */
+  #interrupt(): void {
+    this.#terminal.setRawMode(false);
+    this.#raise('SIGINT');
   }
 
   #suspend(): void {

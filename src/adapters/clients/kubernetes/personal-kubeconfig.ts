@@ -33,10 +33,14 @@ export function showPluginOutput(
   output: Pick<NodeJS.WritableStream, 'write'> = process.stderr,
 ): void {
   const start = (command: string, args: readonly string[] | undefined, options: SpawnOptions) => {
+    // The CLI discards input between its questions, but the plugin may ask one of its own.
+    const isTaken = process.stdin.isRaw;
+    if (isTaken) process.stdin.pause().setRawMode(false);
     const plugin = spawn(command, args ?? [], {
       ...options,
       stdio: [process.stdin.isTTY ? 'inherit' : 'ignore', 'pipe', 'pipe'],
     });
+    if (isTaken) plugin.once('close', () => process.stdin.setRawMode(true).resume());
     plugin.stderr.on('data', (text: string) => output.write(text));
     return plugin;
   };

@@ -4,25 +4,27 @@ import { QuietInput } from '../../../../src/interfaces/terminal/quiet-input.ts';
 
 function afterQuestion() {
   const terminal = Object.assign(new EventEmitter(), { setRawMode: vi.fn() });
-  const raise = vi.fn();
-  const input = new QuietInput(terminal, { now: () => 1 }, raise);
+  const [raise, tell] = [vi.fn(), vi.fn()];
+  const input = new QuietInput(terminal, tell, raise);
   input.setRawMode(true);
   input.setRawMode(false);
-  return { terminal, input, raise, type: (text) => terminal.emit('data', Buffer.from(text)) };
+  return { terminal, input, raise, tell, type: (text) => terminal.emit('data', Buffer.from(text)) };
 }
 
 test('the echo stays off after a question, and Ctrl-C still interrupts', () => {
   const { terminal, raise, type } = afterQuestion();
-  type('\u0003');
   expect(terminal.setRawMode.mock.calls).toEqual([[true]]);
+  type('\u0003');
+  expect(terminal.setRawMode).toHaveBeenLastCalledWith(false);
   expect(raise).toHaveBeenCalledWith('SIGINT');
 });
 
 test('a prompt gets no part of a line that began before it', () => {
-  const { input, type } = afterQuestion();
+  const { input, tell, type } = afterQuestion();
   type('ear');
   input.setRawMode(true);
   type('ly\r');
+  expect(tell).toHaveBeenCalledOnce();
   type('value\r');
   expect(String(input.read())).toBe('value\r');
 });

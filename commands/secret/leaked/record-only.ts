@@ -6,10 +6,12 @@ import { noteSteps, type PlanStep } from '../../../src/core/plan.ts';
 import { listKeys } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { describeBatchScope } from '../../../src/workflows/rotation/batch/cards.ts';
-import { type BatchPlan, isRoleItem } from '../../../src/workflows/rotation/batch/state.ts';
+import { type BatchPlan, isRoleItem, type ManualCause } from '../../../src/workflows/rotation/batch/state.ts';
 import { recordLeak, unrecordedPaths } from '../../../src/workflows/rotation/leaks/record.ts';
 import { manualTasks, revocationOf } from './preview.ts';
 import { findSources, noteSource } from './sources.ts';
+
+const unrecordable: readonly ManualCause[] = ['dynamic-role', 'in-vault', 'unsupported-path'];
 
 /** A dry run shows what the bot would do. */
 export function onlyRecords({ ownCluster, call }: CommandContext): boolean {
@@ -18,7 +20,7 @@ export function onlyRecords({ ownCluster, call }: CommandContext): boolean {
 
 /** The card is always red, because every leaked value is still in use. */
 export async function recordOnly(context: CommandContext, plan: BatchPlan): Promise<CommandReply> {
-  for (const source of await findSources(context, plan)) noteSource(context, source);
+  for (const source of await findSources(context, plan)) noteSource(context, { ...source, mayReport: false });
   const { state, manual, leakedRoles, leakedObjects } = plan;
   const scope = describeBatchScope(state.scope);
   const revocations = manual.flatMap(revocationOf);
@@ -46,7 +48,8 @@ export async function recordOnly(context: CommandContext, plan: BatchPlan): Prom
         botCommand('secret rotate', { target, properties, path }),
       ],
     );
-  const isRecorded = steps.length > 0 && gaps.length === 0;
+  const hasOthers = others !== undefined || manual.some(({ cause }) => unrecordable.includes(cause));
+  const isRecorded = steps.length > 0 && gaps.length === 0 && !hasOthers;
   return {
     card: {
       state: 'failure',

@@ -76,7 +76,7 @@ async function toValue(entry: Entry, key: KeyName, text: string): Promise<Secret
   const { value, notes } = valueInText(text.replace(/^([^\r\n]*)[\r\n]+$/, '$1'));
   if (value === '') throw refusal(`the value of ${key} is empty`, again);
   // One clipboard carries both the line and the value.
-  if (/^\s*chatelaine\s+write\s[^\n]*--after\b/.test(value))
+  if (/^[^\n]{1,1000} write [^\n]* --after \d[^\n]*$/.test(value))
     throw refusal(
       `you pasted the command as the value of ${key}`,
       'Run the line again, and then copy the value.',

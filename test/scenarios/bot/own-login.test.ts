@@ -540,6 +540,7 @@ test('a leak is only recorded, and a crash then doesn’t restore its value', as
 test('a leak names the vendor first, and doesn’t repeat a value that was typed as a key', async () => {
   const { run } = await open();
   expect((await run('secret leaked media/plex claim-token')).text).toMatch(/revoke it at Plex.*Recorded/s);
+  expect((await run('secret leaked network')).text).toContain('isn’t fully recorded');
   const token = 'Zq8Lw2Xv7Nb4Kd9Rt3Hy6Mc1Pf5Js0Ga';
   for (const word of ['hunter2', '--key hunter2', token, `--key ${token}`]) {
     const { text, writes } = await run(`secret leaked media/plex ${word}`);

@@ -117,7 +117,7 @@ describe('entered values', () => {
     ['an empty value', { types: ['s3cret-a', ''] }, 'is empty'],
     [
       'the line as a value',
-      { types: ['s3cret-a', 'chatelaine write kv/a A --after 0'] },
+      { types: ['s3cret-a', 'node dist/chatelaine.js write kv/a A --after 0'] },
       'pasted the command',
     ],
     ['no to a stray space', { types: ['s3cret-a', 's3cret ', 'n'] }, 'You stopped'],

@@ -51,6 +51,7 @@ export const groups: Readonly<Record<string, Group>> = {
       'src/adapters/clients/{*.ts,vault/**}',
       'src/app/{connect,own-login,write}/**',
       'src/app/with-vault-cli.ts',
+      'docs/own-login.md',
     ],
     tests: ['real/{remote-cluster,shared-cluster/all}', 'unit/adapters/clients/proxy', 'unit/app/connect/**'],
   },

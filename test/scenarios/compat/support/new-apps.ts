@@ -30,7 +30,7 @@ export async function moveAppIn(installation: Installation): Promise<void> {
   const isShown = (words: string) => () => JSON.stringify(installation.messages()).includes(words);
   await eventually('the message about the app', isShown('secret new media/ledger --provide'));
   await installation.resultOf('the copy', async () => {
-    await installation.send('/secret new media/ledger --copy', people.admin);
+    await installation.send('/secret new media/ledger --copy --from-secret ledger', people.admin);
     await eventually('the command that copies', isShown('Copy the values of media/ledger'));
     vault.write('media/ledger', { JWT_SECRET: 'copied' }, 'ada');
     await leaveReceiptInWorld(installation.world, 'media/ledger');

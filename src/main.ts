@@ -145,13 +145,16 @@ async function dispatch(options: CliOptions): Promise<number> {
     print({ ...terminal, output }, answer);
     return answer.state === 'info' ? exitCodes.done : exitCodes.usage;
   }
-  if (reportsLeakWithoutBot(options)) print({ ...terminal, output }, revokeFirst);
+  const chosen = offerOwnLogin(options, { commands, hasPerson: isInTerminal(), folder: userFolder() });
+  if (reportsLeakWithoutBot(options)) {
+    silenceBeforeQuestions(chosen);
+    print({ ...terminal, output }, revokeFirst);
+  }
   try {
     skipWasmOptimisation();
-    const chosen = offerOwnLogin(options, { commands, hasPerson: isInTerminal(), folder: userFolder() });
     const signal = abortOnStop(chosen.ownLogin === undefined ? interrupted : stoppedEarly);
     const setup = hasNoConfiguration(chosen) ? await useOwnAccess(chosen, signal) : useConfiguration(config);
-    silenceBeforeQuestions(setup, chosen);
+    silenceBeforeQuestions(chosen);
     return await runCommand(setup, chosen, signal);
   } catch (error) {
     // Print the error as JSON for the calling script, then rethrow it so that it is also written to standard error.
@@ -167,10 +170,12 @@ function reportsLeakWithoutBot(options: CliOptions): boolean {
   return isReport && options.output === 'text' && hasNoConfiguration(options);
 }
 
-/** A command that asks nothing leaves the terminal alone, because it may run in the background. */
-function silenceBeforeQuestions({ promptForValues }: CliMode, { ownLogin, words }: CliOptions): void {
-  const mayAsk = promptForValues !== undefined && ownLogin?.yes === false && isInTerminal();
-  if (mayAsk && !previewRequest(commands, words).isDryRun) quietTerminal()?.silence();
+/** Even with `--yes`, a change may ask for a value. Any other command leaves what is typed ahead to the shell. */
+function silenceBeforeQuestions(options: CliOptions): void {
+  const { name, rawArgs, isDryRun } = previewRequest(commands, options.words);
+  const isChange = !isDryRun && isForOwnLogin(name, rawArgs);
+  if (isChange && options.ownLogin && hasNoConfiguration(options) && isInTerminal())
+    quietTerminal()?.silence();
 }
 
 /** A script that captures the result still has the terminal as its input. */
@@ -297,7 +302,7 @@ async function loadAndWrite(
   const { env, stdin } = process;
   const input = quietTerminal() ?? stdin;
   const writeError = (text: string): void => {
-    if (isInTerminal() && !words.includes('--yes')) quietTerminal()?.silence();
+    if (isInTerminal()) quietTerminal()?.silence();
     terminal.writeError(text);
   };
   const common = { ...terminal, writeError, clock: systemClock, version, signal };

@@ -1,6 +1,7 @@
 /** Keeps a terminal's echo off between questions, so that a value that is pasted too early never appears. */
 
 import { PassThrough } from 'node:stream';
+import { isInForeground } from './foreground.ts';
 
 const [ctrlC, ctrlZ] = ['\u0003', '\u001a'];
 
@@ -24,15 +25,15 @@ export class QuietInput extends PassThrough {
     this.#terminal = terminal;
     this.#tell = tell;
     this.#raise = raise;
+    terminal.pause().on('data', (chunk: Buffer) => this.#receive(chunk));
+    for (const event of ['end', 'error']) terminal.on(event, () => this.end());
   }
 
-  /** Until this call or the first question, a login plugin can use the terminal. */
+  /** A background job leaves the terminal alone until it has a question. */
   silence(): void {
     if (this.#isSilenced) return;
-    this.#isSilenced = true;
-    this.#terminal.setRawMode(true);
-    this.#terminal.on('data', (chunk: Buffer) => this.#receive(chunk));
-    for (const event of ['end', 'error']) this.#terminal.on(event, () => this.end());
+    this.#isSilenced = this.#isAsking || isInForeground();
+    if (this.#isSilenced) this.#terminal.setRawMode(true).resume();
   }
 
   /** Node's readline calls this when a question opens, and when it closes. */
@@ -63,8 +64,9 @@ export class QuietInput extends PassThrough {
 
   #suspend(): void {
     if (process.platform === 'win32') return;
-    this.#terminal.setRawMode(false);
+    this.#terminal.pause().setRawMode(false);
+    this.#isSilenced = false;
     this.#raise('SIGTSTP');
-    this.#terminal.setRawMode(true);
+    this.silence();
   }
 }

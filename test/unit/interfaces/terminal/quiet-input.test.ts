@@ -1,9 +1,9 @@
-import { EventEmitter } from 'node:events';
+import { PassThrough } from 'node:stream';
 import { expect, test, vi } from 'vitest';
 import { QuietInput } from '../../../../src/interfaces/terminal/quiet-input.ts';
 
 function afterQuestion() {
-  const terminal = Object.assign(new EventEmitter(), { setRawMode: vi.fn() });
+  const terminal = Object.assign(new PassThrough(), { setRawMode: vi.fn().mockReturnThis() });
   const [raise, tell] = [vi.fn(), vi.fn()];
   const input = new QuietInput(terminal, tell, raise);
   input.setRawMode(true);

@@ -24,7 +24,6 @@ export const searchText = {
     'src/worker/versions.ts': 1,
   },
   'read what a user typed': {
-    'src/app/write/enter.ts': 1,
     'src/core/pasted-keys.ts': 1,
     'src/core/typed-time.ts': 1,
     'src/workflows/health/confirmation-note.ts': 2,

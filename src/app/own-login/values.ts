@@ -4,7 +4,7 @@ import { type FileValue, type ValueFiles, valueFileError } from '../../changes/e
 import type { Call } from '../../core/async/call.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';
-import { toFileValue } from '../value-file.ts';
+import { again, collectValue, toFileValue } from '../value-file.ts';
 
 export function readOnce(read: ValueFiles['read']): ValueFiles['read'] {
   const values = new Map<string, FileValue>();
@@ -15,6 +15,8 @@ export function readOnce(read: ValueFiles['read']): ValueFiles['read'] {
   };
 }
 
+const fileAdvice = 'Pass it with --from-file: FILE for `set`, or KEY=FILE for `new`.';
+
 /** `fromFiles` has the values that need no prompt. */
 export function promptOnce(
   questions: Questions,
@@ -22,6 +24,7 @@ export function promptOnce(
   isGuided: boolean,
 ): NonNullable<ValueFiles['prompt']> {
   const entered = new Map<string, ReadonlyMap<KeyName, FileValue>>();
+  const toValue = (text: string): FileValue => toFileValue(text, again);
   return async ({ where, keys, review }) => {
     const id = JSON.stringify([where, keys]);
     const known = entered.get(id);
@@ -31,32 +34,11 @@ export function promptOnce(
     const open = keys.filter((key) => !fromFiles.has(key));
     if (open.length > 0) await review();
     const values = new Map<KeyName, FileValue>();
-    for (const key of keys)
-      values.set(key, fromFiles.get(key) ?? (await askForValue(questions, key, where, isGuided)));
+    for (const key of keys) {
+      const request = { what: `${key} for ${where}`, fileAdvice, isGuided };
+      values.set(key, fromFiles.get(key) ?? (await collectValue(questions, request, toValue)));
+    }
     entered.set(id, values);
     return values;
   };
-}
-
-const fileAdvice = 'Pass it with --from-file: FILE for `set`, or KEY=FILE for `new`.';
-
-const doubts = [
-  [/^(?:y|yes|n|no)$/i, 'looks like an answer to a question'],
-  [/^\s|\s$/, 'starts or ends with white space'],
-] as const;
-
-async function askForValue(
-  questions: Questions,
-  key: KeyName,
-  where: string,
-  isGuided: boolean,
-): Promise<FileValue> {
-  if (!questions.hasPerson) throw valueFileError(`there is no terminal to ask for ${key}`, fileAdvice);
-  const text = await questions.askHidden(`Enter ${key} for ${where}. It won’t be shown.`);
-  if (text === undefined) throw valueFileError('the value has several lines', fileAdvice);
-  const value = toFileValue(text, 'Run the command again.');
-  const doubt = isGuided && doubts.find(([pattern]) => pattern.test(text))?.[1];
-  if (doubt && !(await questions.confirm(`The value ${doubt}. Write it anyway?`)))
-    throw valueFileError(`the value ${doubt}`, 'Run the command again.');
-  return value;
 }

@@ -3,19 +3,18 @@
 import { randomBytes } from 'node:crypto';
 import { statSync } from 'node:fs';
 import type { Readable } from 'node:stream';
-import type { LineKey } from '../../changes/entry/line.ts';
-import { fileNotes } from '../../changes/entry/terminal.ts';
+import type { LineKey, WriteLine } from '../../changes/entry/line.ts';
+import { type FileValue, fileNotes } from '../../changes/entry/terminal.ts';
 import type { Call } from '../../core/async/call.ts';
 import { untilAborted } from '../../core/async/promises.ts';
 import type { KeyName } from '../../core/names/names.ts';
-import { looksLikeFile } from '../../core/products/private-keys.ts';
+import { looksLikeFile, oneLineFormatOf } from '../../core/products/private-keys.ts';
 import { SecretValue } from '../../core/secret-value.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';
-import { decodeValue } from '../../keys/values/entered.ts';
 import { generate, StoredRecipe } from '../../keys/values/generate.ts';
 import { resolveUserPath } from '../connect/own-kubeconfig.ts';
 import type { ReadOnlyOptions } from '../read-only/read-only.ts';
-import { readText, valueInText } from '../value-file.ts';
+import { again, collectValue, decodeInput, readText, valueInText } from '../value-file.ts';
 import type { WriteArguments } from './arguments.ts';
 import { refusal } from './errors.ts';
 import { enteredPayload, type Payload } from './payloads.ts';
@@ -32,36 +31,31 @@ export interface Entry extends Pick<ReadOnlyOptions, 'env' | 'folder' | 'clock'>
 /** Neither a Secret nor an entry of Vault's Raft log can hold more. */
 const maxBytes = 1024 * 1024;
 
-const again = 'Run the line again.';
-
 /** Collects every value before the first write. */
 export async function enterValues(
-  { line, files }: WriteArguments,
+  { line, files, yes }: WriteArguments,
   entry: Entry,
 ): Promise<readonly Payload[]> {
   const asked = line.writes.flatMap(({ keys }) => keys).filter((key) => !key.recipe && !files.has(key));
-  const piped = entry.questions.hasPerson ? undefined : await readPipedLines(entry, asked.length);
-  async function ask(question: string, { name }: LineKey): Promise<string> {
-    const text =
-      piped === undefined
-        ? await entry.questions.askHidden(`${question}. It won’t be shown.`)
-        : piped.shift();
-    if (text === undefined)
-      throw refusal(
-        'the input has several lines',
-        `Save the value in a file, and add --from-file ${name}=FILE.`,
-      );
-    return text;
-  }
+  const piped = entry.questions.hasPerson ? [] : await readPipedLines(entry, asked.length);
   async function valueOf(key: LineKey, where: string): Promise<SecretValue> {
     const { name, recipe } = key;
     if (recipe !== undefined) return generate(StoredRecipe.parse(recipe), randomBytes);
-    const file = files.get(key);
-    if (file !== undefined) return toValue(entry, name, await readFile(entry, file, name));
-    if (!looksLikeFile(name)) return toValue(entry, name, await ask(`Enter ${name} for ${where}`, key));
-    // The name is hidden too, because people paste the content instead.
-    const named = await ask(`Enter the name of a file that has ${name} for ${where}`, key);
-    return toValue(entry, name, await readFile(entry, named, name));
+    const isFile = files.has(key) || looksLikeFile(name);
+    const format = files.has(key) ? undefined : oneLineFormatOf(name);
+    const fileOrValue = `the name of a file that has ${name} for ${where}${format ? ', or paste a one-line value' : ''}`;
+    const request = {
+      what: isFile ? fileOrValue : `${name} for ${where}`,
+      given: files.get(key) ?? piped.shift(),
+      fileAdvice: `Save the value in a file, and add --from-file ${name}=FILE.`,
+      isGuided: entry.questions.hasPerson && !yes,
+    };
+    const { value, notes } = await collectValue(entry.questions, request, async (text) => {
+      const isValue = !isFile || (format?.test(text.trim()) && !findFile(entry, text));
+      return toValue(line, name, isValue ? text : await readFile(entry, text, name));
+    });
+    for (const note of notes) entry.warn(`${name}: ${fileNotes[note]}`);
+    return value;
   }
   const payloads: Payload[] = [];
   for (const write of line.writes) {
@@ -72,26 +66,32 @@ export async function enterValues(
   return payloads;
 }
 
-async function toValue(entry: Entry, key: KeyName, text: string): Promise<SecretValue> {
+/** Unlike `set --from-file`, which promises the exact text, this drops blank lines after a single line, and refuses NULs. */
+function toValue({ mount, writes }: WriteLine, key: KeyName, text: string): FileValue {
   const { value, notes } = valueInText(text.replace(/^([^\r\n]*)[\r\n]+$/, '$1'));
   if (value === '') throw refusal(`the value of ${key} is empty`, again);
-  // One clipboard carries both the line and the value.
-  if (/^[^\n]{1,1000} write [^\n]* --after \d[^\n]*$/.test(value))
-    throw refusal(
-      `you pasted the command as the value of ${key}`,
-      'Run the line again, and then copy the value.',
-    );
-  for (const note of notes) entry.warn(`${key}: ${fileNotes[note]}`);
-  if (notes.includes('white-space')) await entry.confirm('Write it anyway?');
-  return new SecretValue(value);
+  if (value.includes('\0')) throw refusal(`the value of ${key} has NUL characters`, 'Save it as UTF-8 text.');
+  // One clipboard carries both the line and the value. Every line has a path, but not every line has a request.
+  const words = new Set(value.includes('\n') ? [] : value.split(/\s/));
+  if (words.has('--after') && writes.some(({ path }) => words.has(`${mount}/${path}`)))
+    throw refusal(`you pasted the command as the value of ${key}`, `${again} Then copy the value.`);
+  return { value: new SecretValue(value), notes };
 }
 
 /** Threat: a forged line names one of the person's own files. The name is only shown once it is known to be a file's. */
 async function readFile(entry: Entry, name: string, key: KeyName): Promise<string> {
-  const file = name === '-' ? name : resolveUserPath(entry, name);
-  if (file !== '-' && !canBeRead(file)) throw refusal(`there is no such file for ${key}`, again);
+  const file = name === '-' ? name : findFile(entry, name);
+  const advice = `Check the file’s name, or pipe the value in and add --from-file ${key}=- to the line.`;
+  if (file === undefined) throw refusal(`there is no such file for ${key}`, advice);
   if (file !== '-') await entry.confirm(`Read ${key} from ${file}?`);
   return readText(file, entry.input, entry.call, maxBytes);
+}
+
+/** A terminal quotes or escapes the name of a file that is dragged into it, and adds a space. */
+function findFile(entry: Entry, name: string): string | undefined {
+  const unquoted = name.trim().replace(/^(?:& )?(['"])(.*)\1$/, '$2');
+  const names = [name, unquoted, unquoted.replace(/'\\(')'|\\(.)/g, '$1$2')];
+  return names.map((each) => resolveUserPath(entry, each)).find(canBeRead);
 }
 
 function canBeRead(file: string): boolean {
@@ -105,9 +105,7 @@ function canBeRead(file: string): boolean {
 /** Reads one line for each key. Throws if there are more, so that a value with several lines isn't cut. */
 async function readPipedLines(entry: Entry, wanted: number): Promise<string[]> {
   if (wanted === 0) return [];
-  const text = decodeValue(await readUntilQuiet(entry, wanted), maxBytes);
-  if (text === undefined) throw refusal('the input isn’t UTF-8 text', again);
-  if (Buffer.byteLength(text) > maxBytes) throw refusal('the input is longer than 1 MiB', again);
+  const text = decodeInput(await readUntilQuiet(entry, wanted), maxBytes, again);
   const lines = text.replace(/[\r\n]+$/, '').split(/\r\n|\r|\n/);
   if (lines.length === wanted) return lines;
   throw refusal(

@@ -25,6 +25,16 @@ export function looksLikePrivateKey(names: readonly string[], identity: KeyIdent
 const fileName =
   /(?:^|_)(?:PEM|CRT|CERT(?:IFICATE)?|CA_BUNDLE|KNOWN_HOSTS|AUTHORIZED_KEYS|JWKS|(?:KUBE|TALOS)?CONFIG|(?:DOCKERCONFIG)?JSON|YA?ML|TOML|XML|INI|CONF)$/;
 
+/** A WireGuard key, an age identity and compact JSON. */
+const oneLineFormats = [
+  [privateKeyName, /^(?:[A-Za-z\d+/]{43}=|AGE-SECRET-KEY-1[A-Z\d]{58})$/],
+  [/(?:JSON|JWKS)$/, /^\{\s*".*\}$/],
+] as const;
+
+export function oneLineFormatOf(key: string): RegExp | undefined {
+  return oneLineFormats.find(([name]) => name.test(upperSnakeCase(key)))?.[1];
+}
+
 /** Whether the value usually has several lines. */
 export function looksLikeFile(key: string): boolean {
   const name = upperSnakeCase(key);

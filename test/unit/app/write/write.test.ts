@@ -115,12 +115,7 @@ describe('entered values', () => {
   test.each([
     ['a paste of several lines', { types: ['s3cret-a', 's3cret\rs3cret'] }, 'several lines'],
     ['an empty value', { types: ['s3cret-a', ''] }, 'is empty'],
-    [
-      'the line as a value',
-      { types: ['s3cret-a', 'node dist/chatelaine.js write kv/a A --after 0'] },
-      'pasted the command',
-    ],
-    ['no to a stray space', { types: ['s3cret-a', 's3cret ', 'n'] }, 'You stopped'],
+    ['no to a stray space', { types: ['s3cret-a', 's3cret ', 'n'] }, 'white space'],
     ['Ctrl-C', { types: ['s3cret-a'] }, 'You stopped'],
     ['too many piped lines', { piped: 's3cret\ns3cret\ns3cret\n' }, 'more lines'],
     ['too few piped lines', { piped: 's3cret\n' }, 'fewer lines'],

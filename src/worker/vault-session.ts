@@ -2,10 +2,12 @@
 
 import { Transport } from '../adapters/clients/http.ts';
 import type { Network } from '../adapters/clients/pool.ts';
+import type { LockingKv } from '../adapters/clients/vault/annotate.ts';
 import { logIn, type VaultAuth } from '../adapters/clients/vault/auth.ts';
-import { openClient, type VaultConnection } from '../adapters/clients/vault/request.ts';
+import { openClient, sendRequest, type VaultConnection } from '../adapters/clients/vault/request.ts';
 import { type Clock, systemClock } from '../core/clock.ts';
 import { type ErrorCode, isKnownError } from '../core/errors.ts';
+import type { VaultMount } from '../core/names/names.ts';
 import type { ReportedFailure } from '../core/ports/worker-job.ts';
 import { trimEndSlashes } from '../core/text.ts';
 import { WorkerError } from './error.ts';
@@ -28,10 +30,22 @@ export interface LoggedIn {
 
 /** The caller closes the transport. */
 export function connectTo(access: Omit<VaultAccess, 'auth'>): VaultConnection {
-  const { address, namespace, ca, tls, proxy, headers, clock = systemClock } = access;
-  const transport = new Transport(ca ?? tls, proxy, headers);
+  const { address, namespace, ca, tls, proxy, headers, socketPath, clock = systemClock } = access;
+  const transport = new Transport(ca ?? tls, proxy, { headers, socketPath });
   const send = openClient(trimEndSlashes(address), namespace, transport);
   return { send, transport, clock, random: Math.random };
+}
+
+/** Lets a session use the bot's KV client. It has no lock, so a patch must not depend on the metadata. */
+export function kvOf({ connection, headers, signal }: LoggedIn, mount: VaultMount): LockingKv {
+  return {
+    ...connection,
+    mount,
+    send: (info, request) => sendRequest(connection, info, { ...request, headers }, signal),
+    // With this, a patch only needs to read the metadata if OpenBao requires `metadata_cas`.
+    hasMetadataCas: true,
+    lock: (_path, call, work) => work(call),
+  };
 }
 
 /** Threat: an error may contain a value, so every error becomes a code, and nothing else about it is kept. */

@@ -2,22 +2,22 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import type { HttpResponse } from '../adapters/clients/http.ts';
-import { parseResponse, type RequestInfo } from '../adapters/clients/vault/errors.ts';
+import { annotate } from '../adapters/clients/vault/annotate.ts';
+import { isRefusedWith, parseResponse, type RequestInfo } from '../adapters/clients/vault/errors.ts';
 import { apiPath, policyPath, sendRequest } from '../adapters/clients/vault/request.ts';
-import { ErrorBody, WriteResult } from '../adapters/clients/vault/schemas.ts';
+import { WriteResult } from '../adapters/clients/vault/schemas.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { VaultMount, VaultPath } from '../core/names/names.ts';
-import type { WrittenVersion } from '../core/ports/vault.ts';
+import type { MetadataPatch, WrittenVersion } from '../core/ports/vault.ts';
 import { SecretValue } from '../core/secret-value.ts';
-import type { LoggedIn } from './vault-session.ts';
+import { kvOf, type LoggedIn } from './vault-session.ts';
 
 interface Location {
   readonly mount: VaultMount;
   readonly path: VaultPath;
 }
 
-type Target = Location & { readonly current: number };
+export type Target = Location & { readonly current: number };
 
 export interface ReadVersion {
   readonly version: number;
@@ -91,15 +91,10 @@ export async function sendVersion(
   const json = { options: { cas: target.current }, data: JSON.parse(data.open()) as unknown };
   const path = apiPath(target.mount, 'data', target.path);
   const response = await sendRequest(connection, info, { method, path, headers, json }, signal);
-  if (isCasMismatch(response)) return 'conflict';
+  if (isRefusedWith(response, 'check-and-set parameter did not match')) return 'conflict';
   if (method === 'PATCH' && response.status === 404) return 'missing';
   const { version, created_time: createdTime } = parseResponse(info, WriteResult, response).data;
   return { version, createdTime };
-}
-
-function isCasMismatch({ status, body }: HttpResponse): boolean {
-  const errors = ErrorBody.safeParse(body).data?.errors ?? [];
-  return status === 400 && errors.some((each) => each.includes('check-and-set parameter did not match'));
 }
 
 /**
@@ -116,20 +111,11 @@ async function resolveUnanswered(vault: LoggedIn, target: Target, data: SecretVa
 }
 
 /** Changes the given keys of the path's custom metadata. A null removes its key. */
-export async function patchCustomMetadata(
-  { connection, headers, signal }: LoggedIn,
-  location: Location,
-  changes: Readonly<Record<string, string | null>>,
-): Promise<void> {
-  const info: RequestInfo = { ...describe(location, 'patch'), isRepeatable: true };
-  const path = apiPath(location.mount, 'metadata', location.path);
-  const json = { custom_metadata: changes };
-  const response = await sendRequest(connection, info, { method: 'PATCH', path, headers, json }, signal);
-  if (response.status !== 204) parseResponse(info, z.unknown(), response);
+export function patchCustomMetadata(vault: LoggedIn, at: Location, changes: MetadataPatch): Promise<void> {
+  return annotate(kvOf(vault, at.mount), at.path, changes, { signal: vault.signal, requestId: 'metadata' });
 }
 
-function describe({ mount, path }: Location, capability: 'read' | 'update' | 'patch'): RequestInfo {
-  const area = capability === 'patch' ? 'metadata' : 'data';
+function describe({ mount, path }: Location, capability: 'read' | 'update'): RequestInfo {
   const activity = `accessing the values of ${mount}/${path}`;
-  return { activity, path: policyPath(mount, area, path), capability, writes: capability !== 'read' };
+  return { activity, path: policyPath(mount, 'data', path), capability, writes: capability !== 'read' };
 }

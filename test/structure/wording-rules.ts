@@ -21,7 +21,6 @@ export const searchText = {
     'src/adapters/workloads/pod.ts': 2,
     'src/repository/formatting.ts': 1,
     'src/worker/logins/protocols/s3.ts': 1,
-    'src/worker/versions.ts': 1,
   },
   'read what a user typed': {
     'src/core/pasted-keys.ts': 1,

@@ -153,8 +153,12 @@ export class Transport {
   #isClosed = false;
 
   /** A string is the same as `{ ca }`. */
-  constructor(tls: TlsSettings | string = {}, proxy?: Network['proxy'], headers?: Network['headers']) {
-    this.#network = { tls: typeof tls === 'string' ? { ca: tls } : tls, proxy, headers };
+  constructor(
+    tls: TlsSettings | string = {},
+    proxy?: Network['proxy'],
+    rest?: Omit<Network, 'tls' | 'proxy'>,
+  ) {
+    this.#network = { ...rest, tls: typeof tls === 'string' ? { ca: tls } : tls, proxy };
     this.#agent = this.#open();
   }
 

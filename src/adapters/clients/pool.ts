@@ -13,6 +13,8 @@ export interface Network {
   /** Applies to the server, not to the proxy. */
   readonly tls?: TlsSettings | undefined;
   readonly proxy?: OutboundProxy | undefined;
+  /** A Unix socket to connect to, instead of the URL's host. */
+  readonly socketPath?: string | undefined;
   /** Returns headers for every request. They may be secrets, and a function can't be logged. */
   readonly headers?: (() => Readonly<Record<string, string | string[]>>) | undefined;
 }
@@ -78,8 +80,9 @@ export async function chooseRoute(target: Target, network: Network): Promise<Out
   return first.choice;
 }
 
-function connector({ tls = {} }: Network, timeout: number): buildConnector.connector {
-  return buildConnector({ ...tlsOptions(tls), timeout, keepAliveInitialDelay: keepAliveMs, allowH2: false });
+function connector({ tls = {}, socketPath }: Network, timeout: number): buildConnector.connector {
+  const options = { socketPath, timeout, keepAliveInitialDelay: keepAliveMs, allowH2: false };
+  return buildConnector({ ...tlsOptions(tls), ...options });
 }
 
 function dialler(network: Network, timeoutMs: number): Dial {

@@ -37,7 +37,7 @@ export function openSettings({
   clock = systemClock,
   ...network
 }: SettingsOptions) {
-  const transport = new Transport(network.tls, network.proxy, network.headers);
+  const transport = new Transport(network.tls, network.proxy, network);
   const connection = {
     send: openClient(trimEndSlashes(address), namespace, transport),
     transport,

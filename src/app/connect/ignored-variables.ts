@@ -16,7 +16,8 @@ interface Rule {
 const onlyVaultCli = 'which only the Vault CLI supports';
 
 const rules: readonly Rule[] = [
-  { names: /^(?:BAO|VAULT)_(?:AGENT_ADDR|SRV_LOOKUP|MFA)$/, why: onlyVaultCli },
+  { names: /^(?:BAO|VAULT)_AGENT_ADDR$/, why: 'which only the Vault CLI and `chatelaine write` support' },
+  { names: /^(?:BAO|VAULT)_(?:SRV_LOOKUP|MFA)$/, why: onlyVaultCli },
   { names: /^(?:BAO|VAULT)_(?:CLIENT_TIMEOUT|MAX_RETRIES)$/, why: onlyVaultCli, onlyAfterFailure: true },
   {
     names: /^ALL_PROXY$/i,

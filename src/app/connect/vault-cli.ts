@@ -13,6 +13,7 @@ import { ChatelaineError } from '../../core/errors.ts';
 import { decodeText } from '../../core/formats/yaml.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import { describeReadError } from '../../setup/config/checked-file.ts';
+import { url } from '../../setup/config/schema/fields.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -28,6 +29,19 @@ export function readOwnSetting(env: Environment, setting: string): string | unde
 
 export function readOwnAddress(env: Environment): string | undefined {
   return readOwnSetting(env, 'ADDR');
+}
+
+/** Threat: the Vault CLI's agent belongs to another server than the one in BAO_ADDR, and would learn its token. */
+export function readAgentAddress(env: Environment): string | undefined {
+  return env['BAO_ADDR'] ? env['BAO_AGENT_ADDR'] || undefined : readOwnSetting(env, 'AGENT_ADDR');
+}
+
+/** Returns undefined unless `given` is a valid URL or a Unix socket, which has neither TLS nor a proxy. */
+export function readOwnRoute(env: Environment, given: string): (Network & { address: string }) | undefined {
+  const socketPath = /^unix:\/\/(.+)$/.exec(given)?.[1];
+  if (socketPath) return { address: 'http://localhost', socketPath, headers: readOwnHeaders(env) };
+  const address = trimEndSlashes(given);
+  return url.safeParse(given).success ? { address, ...readOwnNetwork(env, address) } : undefined;
 }
 
 /** Throws config-invalid if the CA certificates can't be read. Any other invalid setting is left out. */

@@ -5,6 +5,8 @@ import type { LineWrite, WriteLine } from '../../changes/entry/line.ts';
 import type { Card } from '../../core/cards/card.ts';
 import { oneLine } from '../../core/sanitize.ts';
 import { listInProse, listKeys, plural } from '../../core/text.ts';
+import type { OwnCluster } from './cluster.ts';
+import type { OwnVault } from './vault.ts';
 
 /** A check that the command couldn't make. `keys` means that a path may already have a key that the line only adds. */
 export type Unchecked = FingerprintPart | 'keys';
@@ -20,33 +22,29 @@ export function describeUnchecked(unchecked: readonly Unchecked[]): string {
   return `can’t check ${listInProse(unchecked.map((each) => uncheckedText[each]))}`;
 }
 
-export interface Surroundings {
-  readonly address: string;
-  readonly namespace: string;
-  /** Absent without a kubeconfig. */
-  readonly context?: string | undefined;
-  /** The namespaces that may read each path. Absent if they can't be listed. */
-  readonly readers?: ReadonlyMap<string, readonly string[]> | undefined;
-}
+/** What each check needs. */
+export const neededAccess: Readonly<Record<Unchecked, string>> = {
+  vault: 'access to Vault’s sys/seal-status',
+  versions: '`read` on the paths’ metadata',
+  cluster: '`get` on the ExternalSecrets',
+  keys: '`read` on the paths’ subkeys or data',
+};
 
-export function planCard(line: WriteLine, seen: Surroundings): Card {
+export function planCard(line: WriteLine, seen: OwnVault, cluster: () => OwnCluster): Card {
   const namespace = seen.namespace === '' ? '' : `, in the namespace ${oneLine(seen.namespace)}`;
   return {
     state: 'info',
     title: `${line.source ? 'Copy' : 'Write'} values to the Vault at ${seen.address}${namespace}`,
-    lines: [
-      ...describeSource(line, seen),
-      ...line.writes.flatMap((write) => [describeWrite(line, write), describeReaders(line, write, seen)]),
-    ],
+    lines: [...describeSource(line, cluster), ...line.writes.map((write) => describeWrite(line, write))],
   };
 }
 
-function describeSource({ source, mount }: WriteLine, { context }: Surroundings): readonly string[] {
+function describeSource({ source, mount }: WriteLine, cluster: () => OwnCluster): readonly string[] {
   if (source === undefined) return [];
   if (source.kind === 'path') return [`Reads version ${source.version} of ${mount}/${source.path}.`];
   const names = source.secrets.map((name) => `${source.namespace}/${name}`);
   return [
-    `Reads the ${plural(names.length, 'Secret', 'Secrets')} ${listInProse(names)} in the context ${context}.`,
+    `Reads the ${plural(names.length, 'Secret', 'Secrets')} ${listInProse(names)} in the context ${cluster().context}.`,
   ];
 }
 
@@ -65,16 +63,11 @@ function describeWrite(
   return `Writes ${what} to ${mount}/${path}, as version ${after + 1}.${replaces}`;
 }
 
-function describeReaders(
-  { mount }: WriteLine,
-  { path }: LineWrite,
-  { readers, context }: Surroundings,
-): string {
-  const found = readers?.get(path);
-  if (found === undefined) return `Can’t tell which namespaces read ${mount}/${path}.`;
+export function readersCard(where: string, context: string, found: readonly string[]): Card {
   const who =
-    found.length === 0 ? 'no ExternalSecret reads it' : `ExternalSecrets in ${listInProse(found)} read it`;
-  return `In the context ${context}, ${who}. Other clusters and Vault users may read it too.`;
+    found.length === 0 ? 'no ExternalSecret reads' : `ExternalSecrets in ${listInProse(found)} read`;
+  const title = `In the context ${context}, ${who} ${where}`;
+  return { state: 'info', title, lines: ['Other clusters and Vault users may read it too.'] };
 }
 
 export interface WrittenPath {

@@ -3,7 +3,7 @@
 import { checkFingerprint, type FingerprintPart, versionsOf } from '../../changes/entry/fingerprint.ts';
 import type { WriteLine } from '../../changes/entry/line.ts';
 import { type ExternalSecret, type OwnCluster, otherContext } from './cluster.ts';
-import { askAgain, refusal } from './errors.ts';
+import { askAgain, logIn, refusal } from './errors.ts';
 import type { OwnVault } from './vault.ts';
 
 export interface CheckedLine {
@@ -12,26 +12,31 @@ export interface CheckedLine {
   readonly externalSecrets: readonly ExternalSecret[];
 }
 
-/** Throws if anything differs. `cluster` is only needed for a copy from Secrets. */
+/** Throws if anything differs. `cluster` is only opened for a copy from Secrets. */
 export async function checkLine(
   line: WriteLine,
   vault: OwnVault,
-  cluster?: OwnCluster,
+  cluster: () => OwnCluster,
 ): Promise<CheckedLine> {
-  const { mount, writes } = line;
-  const clusterId = await vault.clusterId();
-  const facts = { clusterId, namespace: vault.namespace, createdTime: () => undefined, uid: () => undefined };
+  const { mount, writes, source } = line;
+  const facts = { ...vault, createdTime: () => undefined, uid: () => undefined };
   // This needs no token, so it comes before the errors that another Vault would give for one.
-  if (checkFingerprint(line, facts).different?.includes('vault')) throw otherVault(vault);
+  if (checkFingerprint(line, facts).different?.includes('vault'))
+    throw refusal(
+      `the line doesn’t match the Vault, namespace or mount at ${vault.address}`,
+      'Check VAULT_ADDR, VAULT_AGENT_ADDR and VAULT_NAMESPACE, or their BAO_ forms.',
+    );
   const paths = versionsOf(line).map(({ path }) => path);
   const stored = new Map(
     await Promise.all(paths.map(async (path) => [String(path), await vault.metadata(path)] as const)),
   );
+  if (![...stored.values()].some(Boolean) && (await vault.isLoggedOut()))
+    throw refusal(`your Vault login is missing, has expired, or can’t use ${mount}`, logIn, 'vault-login');
   for (const { path, after } of writes) {
     const { currentVersion = after } = stored.get(path) ?? {};
     if (currentVersion !== after) throw versionMoved(`${mount}/${path}`, after, currentVersion);
   }
-  const externalSecrets = await readExternalSecrets(line, cluster);
+  const externalSecrets = source?.kind === 'secrets' ? await cluster().externalSecrets(source) : [];
   const { different = [], unknown = [] } = checkFingerprint(line, {
     ...facts,
     createdTime: (path, version) =>
@@ -42,10 +47,10 @@ export async function checkLine(
   return { unchecked: unknown, externalSecrets };
 }
 
-function assertNoneDiffers(different: readonly FingerprintPart[], cluster?: OwnCluster): void {
+function assertNoneDiffers(different: readonly FingerprintPart[], cluster: () => OwnCluster): void {
   if (different.includes('cluster'))
     throw refusal(
-      `the ExternalSecret in the context ${cluster?.context} isn’t the one that the line is for`,
+      `the ExternalSecret in the context ${cluster().context} isn’t the one that the line is for`,
       otherContext,
     );
   if (different.length > 0)
@@ -54,24 +59,6 @@ function assertNoneDiffers(different: readonly FingerprintPart[], cluster?: OwnC
       `Check VAULT_ADDR and VAULT_NAMESPACE. ${askAgain}`,
       'vault-conflict',
     );
-}
-
-async function readExternalSecrets(
-  { source }: WriteLine,
-  cluster?: OwnCluster,
-): Promise<readonly ExternalSecret[]> {
-  if (source?.kind !== 'secrets' || cluster === undefined) return [];
-  const found = await Promise.all(
-    source.externalSecrets.map((name) => cluster.externalSecret(source.namespace, name)),
-  );
-  return found.filter((each) => each !== undefined);
-}
-
-function otherVault({ address }: OwnVault): Error {
-  return refusal(
-    `the line doesn’t match the Vault, namespace or mount at ${address}`,
-    'Check VAULT_ADDR and VAULT_NAMESPACE, or BAO_ADDR and BAO_NAMESPACE.',
-  );
 }
 
 export function versionMoved(where: string, after: number, current?: number): Error {

@@ -7,6 +7,7 @@ import { pathOf } from '../../adapters/clients/kubernetes/resources.ts';
 import { openSurveyor } from '../../adapters/cluster/survey.ts';
 import { type Reference, readExternalSecret } from '../../adapters/external-secrets/external-secret.ts';
 import { possiblePaths } from '../../adapters/external-secrets/key-paths.ts';
+import type { SecretSource, WriteLine } from '../../changes/entry/line.ts';
 import type { Call } from '../../core/async/call.ts';
 import { untilAborted } from '../../core/async/promises.ts';
 import { isKnownError } from '../../core/errors.ts';
@@ -50,15 +51,11 @@ export type Secret = z.infer<typeof Secret>;
 
 export interface OwnCluster {
   readonly context: string;
-  /** Undefined if the person may not read it. Throws if it doesn't exist, which suggests another cluster. */
-  externalSecret(namespace: string, name: string): Promise<ExternalSecret | undefined>;
+  /** Leaves out those that the person may not read. Throws if one doesn't exist, which suggests another cluster. */
+  externalSecrets(source: SecretSource): Promise<readonly ExternalSecret[]>;
   secret(namespace: string, name: string): Promise<Secret>;
   /** The namespaces whose ExternalSecrets may read each path. It ignores their stores, so an unusual one makes the list wrong. */
-  readers(
-    mount: string,
-    paths: readonly string[],
-    call: Call,
-  ): Promise<ReadonlyMap<string, readonly string[]>>;
+  readers(line: WriteLine): Promise<ReadonlyMap<string, readonly string[]>>;
   close(): Promise<void>;
 }
 
@@ -110,15 +107,20 @@ export function openOwnCluster(options: ClusterOptions, call: Call): OwnCluster 
   }
   return {
     context,
-    externalSecret: (namespace, name) => get('ExternalSecret', [namespace, name], ExternalSecret),
+    async externalSecrets({ namespace, externalSecrets }) {
+      const reading = externalSecrets.map((name) => get('ExternalSecret', [namespace, name], ExternalSecret));
+      return (await Promise.all(reading)).filter((each) => each !== undefined);
+    },
     async secret(namespace, name) {
       const found = await get('Secret', [namespace, name], Secret);
       if (found !== undefined) return found;
       const problem = `your Kubernetes user can’t read the Secret ${namespace}/${name} in the context ${context}`;
       throw refusal(problem, 'Ask someone who can to run the line.', 'kubernetes-denied');
     },
-    async readers(mount, paths, listing) {
-      const { items } = await listAll(send, 'ExternalSecret', readExternalSecret, listing);
+    async readers({ mount, writes }) {
+      // A person shouldn't wait long for a list that the write doesn't need.
+      const signal = AbortSignal.any([call.signal, AbortSignal.timeout(10_000)]);
+      const { items } = await listAll(send, 'ExternalSecret', readExternalSecret, { ...call, signal });
       const namespacesOf = (path: string): readonly string[] =>
         items
           .filter(
@@ -126,7 +128,7 @@ export function openOwnCluster(options: ClusterOptions, call: Call): OwnCluster 
               isTruncated || references.some((each) => mayRead(each, mount, path)),
           )
           .map(({ name }) => name.namespace);
-      return new Map(paths.map((path) => [path, [...new Set(namespacesOf(path))].toSorted()]));
+      return new Map(writes.map(({ path }) => [path, [...new Set(namespacesOf(path))].toSorted()]));
     },
     close: () => connection.close(),
   };

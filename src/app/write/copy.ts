@@ -12,13 +12,13 @@ import type { OwnVault } from './vault.ts';
 
 interface Sources extends Pick<Entry, 'questions' | 'warn'> {
   readonly vault: OwnVault;
-  readonly cluster: OwnCluster | undefined;
+  readonly cluster: () => OwnCluster;
   readonly externalSecrets: readonly ExternalSecret[];
 }
 
 export async function readCopiedValues(line: WriteLine, sources: Sources): Promise<readonly Payload[]> {
   const { source, mount, writes } = line;
-  const { vault, cluster } = sources;
+  const { vault, cluster, externalSecrets: all } = sources;
   if (source?.kind === 'path') {
     const read = await readVersion(vault, { mount, path: source.path }, source.version);
     if (read === undefined)
@@ -29,18 +29,15 @@ export async function readCopiedValues(line: WriteLine, sources: Sources): Promi
       );
     return writes.map((write) => versionPayload(write, read.data));
   }
-  if (source === undefined || cluster === undefined) throw new Error('the line has nothing to copy');
-  const secrets = await Promise.all(source.secrets.map((name) => cluster.secret(source.namespace, name)));
-  const problems = line.isRepair
-    ? []
-    : secrets.flatMap((each) => findSecretProblems(each, sources.externalSecrets));
+  if (source === undefined) throw new Error('the line has nothing to copy');
+  const secrets = await Promise.all(source.secrets.map((name) => cluster().secret(source.namespace, name)));
+  const problems = line.isRepair ? [] : secrets.flatMap((each) => findSecretProblems(each, all));
   for (const { problem, next } of problems) {
     // These problems lose no value, so a script continues.
     if (sources.questions.hasPerson)
       throw refusal(problem, `${next} Then run the line in Chatelaine’s message.`);
     sources.warn(`${sentence(problem)} ${next}`);
   }
-  const all = sources.externalSecrets;
   return secretPayloads(
     line,
     source,

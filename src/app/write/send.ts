@@ -2,10 +2,9 @@
 
 import type { LineWrite, WriteLine } from '../../changes/entry/line.ts';
 import { amendError, isKnownError } from '../../core/errors.ts';
-import type { VaultMount } from '../../core/names/names.ts';
 import type { SecretValue } from '../../core/secret-value.ts';
 import { receiptPatch } from '../../keys/metadata/receipts.ts';
-import { patchCustomMetadata, readVersion, sendVersion } from '../../worker/versions.ts';
+import { patchCustomMetadata, readVersion, sendVersion, type Target } from '../../worker/versions.ts';
 import { describeWritten, type WrittenPath } from './cards.ts';
 import { versionMoved } from './check.ts';
 import { askAgain, refusal } from './errors.ts';
@@ -43,7 +42,7 @@ async function send(vault: OwnVault, line: WriteLine, { write, keys, data }: Pay
   const target = { mount, path: write.path, current: write.after };
   let result = await (write.after === 0
     ? sendVersion(vault, target, data, 'POST')
-    : patch(vault, mount, write, data));
+    : patch(vault, target, write, data));
   // A deleted version can't be patched, and has no other keys to keep.
   if (result === 'missing' && isRepair) result = await sendVersion(vault, target, data, 'POST');
   if (result === 'conflict') throw versionMoved(where, write.after);
@@ -62,11 +61,10 @@ async function send(vault: OwnVault, line: WriteLine, { write, keys, data }: Pay
 /** Like `vault kv patch`, this reads the version and writes it back if the token may update, but not patch. */
 async function patch(
   vault: OwnVault,
-  mount: VaultMount,
+  target: Target,
   write: LineWrite,
   data: SecretValue,
 ): ReturnType<typeof sendVersion> {
-  const target = { mount, path: write.path, current: write.after };
   try {
     return await sendVersion(vault, target, data, 'PATCH');
   } catch (error) {

@@ -1,26 +1,22 @@
 /** Connects `chatelaine write` to the Vault that the person's own Vault CLI uses. No address comes from the line. */
 
-import type { RequestAsBot } from '../../adapters/clients/vault/bot-client.ts';
 import { fetchClusterId } from '../../adapters/clients/vault/connect.ts';
+import { isFromVault } from '../../adapters/clients/vault/errors.ts';
 import { getMetadata, getVersionKeys } from '../../adapters/clients/vault/read.ts';
-import { sendRequest } from '../../adapters/clients/vault/request.ts';
-import type { Call } from '../../core/async/call.ts';
-import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { VaultMount, VaultPath } from '../../core/names/names.ts';
 import type { KeyPath, SecretMetadata } from '../../core/ports/vault.ts';
-import { trimEndSlashes } from '../../core/text.ts';
-import { url } from '../../setup/config/schema/fields.ts';
-import { connectTo, type LoggedIn } from '../../worker/vault-session.ts';
+import { connectTo, kvOf, type LoggedIn } from '../../worker/vault-session.ts';
 import { readVersion } from '../../worker/versions.ts';
 import {
-  type Environment,
+  readAgentAddress,
   readOwnAddress,
-  readOwnNetwork,
+  readOwnRoute,
   readOwnSetting,
   readOwnToken,
 } from '../connect/vault-cli.ts';
-import { refusal } from './errors.ts';
+import type { Entry } from './enter.ts';
+import { logIn, refusal, withoutCli } from './errors.ts';
 import { keysOf } from './payloads.ts';
 
 type Versions = Pick<SecretMetadata, 'currentVersion' | 'versions'>;
@@ -28,43 +24,53 @@ type Versions = Pick<SecretMetadata, 'currentVersion' | 'versions'>;
 export interface OwnVault extends LoggedIn {
   readonly address: string;
   readonly namespace: string;
-  clusterId(): Promise<string | undefined>;
+  readonly clusterId: string | undefined;
+  isLoggedOut(): Promise<boolean>;
   /** Undefined if the token may not read it. */
   metadata(path: VaultPath): Promise<Versions | undefined>;
   /** The newest version's keys. Undefined if the token may read neither those nor the values. */
   keys(path: VaultPath): Promise<readonly KeyPath[] | undefined>;
 }
 
-/** Sends no request yet. The caller closes `connection.transport`. Throws vault-login and config-invalid. */
-export function openOwnVault(env: Environment, mount: VaultMount, clock: Clock, call: Call): OwnVault {
-  const given = readOwnAddress(env);
-  if (given === undefined || !url.safeParse(given).success)
-    throw refusal(
-      'VAULT_ADDR or BAO_ADDR must be set to an http:// or https:// URL without a password',
-      'Set it, and log in with the Vault CLI.',
-      'vault-login',
-    );
-  const address = trimEndSlashes(given);
+type Server = Pick<OwnVault, 'address' | 'namespace' | 'clusterId' | 'connection'>;
+
+/** An agent comes first, as in the Vault CLI. Release 0.8.0 ignored it, so a leftover variable must not stop a write. */
+async function findServer({ env, clock, call, warn }: Entry): Promise<Server> {
+  const namespace = readOwnSetting(env, 'NAMESPACE') ?? '';
+  const addresses = [readAgentAddress(env), readOwnAddress(env)].filter((each) => each !== undefined);
+  for (const address of addresses) {
+    if (address !== addresses[0]) warn('Skipped your Vault Agent, because no Vault identified itself there');
+    const route = readOwnRoute(env, address);
+    if (route === undefined) continue;
+    const connection = connectTo({ ...route, namespace, clock });
+    const clusterId = await fetchClusterId(route.address, connection, call.signal);
+    if (clusterId || address === addresses.at(-1)) return { address, namespace, clusterId, connection };
+    await connection.transport.close();
+  }
+  const problem = 'VAULT_ADDR or BAO_ADDR must be an http://, https:// or unix:// URL without a password';
+  throw refusal(problem, `Set it, and log in with the Vault CLI. ${withoutCli}`, 'vault-login');
+}
+
+/** Sends no token yet. The caller closes `connection.transport`. Throws vault-login and config-invalid. */
+export async function openOwnVault(entry: Entry, mount: VaultMount): Promise<OwnVault> {
+  const { env, call } = entry;
   const token = readOwnToken(env);
   if (token !== undefined && !/^[\x21-\x7e]+$/.test(token))
-    throw refusal(
-      'your Vault token isn’t valid',
-      'Log in with the Vault CLI, or set VAULT_TOKEN.',
-      'vault-login',
-    );
-  const namespace = readOwnSetting(env, 'NAMESPACE') ?? '';
-  const connection = connectTo({ address, namespace, ...readOwnNetwork(env, address), clock });
-  // A Vault Agent at that address may add a token of its own.
+    throw refusal('your Vault token isn’t valid', logIn, 'vault-login');
+  // A Vault Agent may add a token of its own.
   const headers: LoggedIn['headers'] = token === undefined ? {} : { 'x-vault-token': token };
-  const session = { connection, headers, signal: call.signal };
-  const send: RequestAsBot = (info, request) =>
-    sendRequest(connection, info, { ...request, headers: session.headers }, call.signal);
-  const kv = { mount, send, clock };
+  const session = { ...(await findServer(entry)), headers, signal: call.signal };
+  const kv = kvOf(session, mount);
+  async function refuses(path: string): Promise<boolean> {
+    const info = { activity: 'checking your login', path, capability: 'read', writes: false } as const;
+    const response = await kv.send(info, { method: 'GET', path }, call);
+    return response.status === 403 && isFromVault(response);
+  }
   return {
     ...session,
-    address,
-    namespace,
-    clusterId: () => fetchClusterId(address, connection, call.signal),
+    // A token without the default policy can't look itself up, but sees every mount in which it has a permission.
+    isLoggedOut: async () =>
+      (await refuses('auth/token/lookup-self')) && refuses(`sys/internal/ui/mounts/${mount}`),
     metadata: (path) => orUnread<Versions>(getMetadata(kv, path, call), { currentVersion: 0, versions: [] }),
     keys: async (path) =>
       (await orUnread<readonly KeyPath[]>(getVersionKeys(kv, path, 'current', call), [])) ??

@@ -6,20 +6,30 @@
 import type { WriteLine } from '../../changes/entry/line.ts';
 import { capitalise } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
-import { amendError, type ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { say } from '../../core/cards/message.ts';
+import { adviceOf, amendError, type ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { KeyPath } from '../../core/ports/vault.ts';
+import { looksLikeFile } from '../../core/products/private-keys.ts';
 import { quote } from '../../core/sanitize.ts';
+import { listInProse } from '../../core/text.ts';
 import { openQuestions } from '../../interfaces/terminal/questions.ts';
 import { renderCard, type TerminalStyle } from '../../interfaces/terminal/render-card.ts';
 import { exitCodes } from '../../interfaces/terminal/result.ts';
 import { withIgnoredVariables } from '../connect/ignored-variables.ts';
 import { readWriteArguments, type WriteArguments } from './arguments.ts';
-import { describeUnchecked, planCard, resultCard, type Surroundings, type Unchecked } from './cards.ts';
+import {
+  describeUnchecked,
+  neededAccess,
+  planCard,
+  readersCard,
+  resultCard,
+  type Unchecked,
+} from './cards.ts';
 import { checkLine } from './check.ts';
 import { type ClusterOptions, type OwnCluster, openOwnCluster } from './cluster.ts';
 import { readCopiedValues } from './copy.ts';
 import { type Entry, enterValues } from './enter.ts';
-import { askAgain, refusal } from './errors.ts';
+import { askAgain, refusal, withoutCli } from './errors.ts';
 import type { Payload } from './payloads.ts';
 import { sendPayloads } from './send.ts';
 import { type OwnVault, openOwnVault } from './vault.ts';
@@ -40,8 +50,10 @@ export async function runWrite(options: WriteOptions, words: readonly string[]):
     request = readWriteArguments(words);
     return await connectAndWrite(openSession(options), request);
   } catch (thrown) {
+    // Unlike the other commands, this one doesn't ignore an agent.
+    const env = { ...options.env, VAULT_AGENT_ADDR: undefined, BAO_AGENT_ADDR: undefined };
     // The signal's reason comes from the main bundle, so it isn't a known error here.
-    const error = withIgnoredVariables(thrown === options.signal.reason ? stopped() : thrown, options.env);
+    const error = withIgnoredVariables(thrown === options.signal.reason ? stopped() : thrown, env);
     if (!isKnownError(error)) throw error;
     options.writeError(renderCard(errorCard(aboutPerson(error)), options.style));
     return request === undefined ? exitCodes.usage : exitCodes.failed;
@@ -52,8 +64,10 @@ function stopped(): ChatelaineError {
   return refusal('you stopped the command', 'To write the values, run the line again.', 'cancelled');
 }
 
-/** The Vault client's error blames the bot's policy. */
+/** The Vault client's errors are written for the bot. */
 function aboutPerson(error: ChatelaineError): ChatelaineError {
+  const check = error.status === undefined ? 'Check Vault’s address, and try again.' : adviceOf(error);
+  if (error.code === 'vault-unreachable') return amendError(error, { next: say`${check} ${withoutCli}` });
   if (error.code !== 'vault-denied') return error;
   const next =
     'Log in with the Vault CLI, with a token that may read the source, and create or patch the path.';
@@ -78,22 +92,23 @@ function openSession(options: WriteOptions): Session {
 
 async function connectAndWrite(session: Session, request: WriteArguments): Promise<number> {
   const { line } = request;
-  const vault = openOwnVault(session.env, line.mount, session.clock, session.call);
-  let cluster: OwnCluster | undefined;
+  const vault = await openOwnVault(session, line.mount);
+  let opened: OwnCluster | undefined;
+  const cluster = (): OwnCluster => (opened ??= openOwnCluster(session, session.call));
   try {
-    cluster = line.source?.kind === 'secrets' ? openOwnCluster(session, session.call) : undefined;
     const { unchecked, externalSecrets } = await checkLine(line, vault, cluster);
     const existing = await readExistingKeys(line, vault);
     const doubts = [...unchecked, ...([...existing.values()].includes(undefined) ? (['keys'] as const) : [])];
-    session.questions.show(planCard(line, { ...vault, ...(await findReaders(session, line, cluster)) }));
-    await getConsent(session, request, doubts);
+    session.questions.show(planCard(line, vault, cluster));
+    const informed = withReaders(session, request, cluster);
+    await getConsent(line.source ? informed : session, request, doubts);
     const payloads = await (line.source === undefined
-      ? enterValues(request, session)
+      ? enterValues(request, informed)
       : readCopiedValues(line, { ...session, vault, cluster, externalSecrets }));
     for (const payload of payloads) assertReplacesNothing(line, payload, existing.get(payload.write.path));
     return await finish(session, vault, line, payloads);
   } finally {
-    await Promise.all([vault.connection.transport.close(), cluster?.close()]);
+    await Promise.all([vault.connection.transport.close(), opened?.close()]);
   }
 }
 
@@ -130,31 +145,22 @@ function assertReplacesNothing(
     );
 }
 
-/** A person shouldn't wait long for a cluster that the command doesn't need. */
-const readersTimeoutMs = 10_000;
-
-/** A script has nobody to show them to. */
-async function findReaders(
-  session: Session,
-  { mount, writes }: WriteLine,
-  opened: OwnCluster | undefined,
-): Promise<Pick<Surroundings, 'context' | 'readers'>> {
-  let cluster = opened;
-  try {
-    if (!session.questions.hasPerson) return { context: cluster?.context };
-    cluster ??= openOwnCluster(session, session.call);
-    const signal = AbortSignal.any([session.signal, AbortSignal.timeout(readersTimeoutMs)]);
-    const paths = writes.map(({ path }) => path);
-    return {
-      context: cluster.context,
-      readers: await cluster.readers(mount, paths, { ...session.call, signal }),
-    };
-  } catch {
-    session.signal.throwIfAborted();
-    return { context: cluster?.context };
-  } finally {
-    if (opened === undefined) await cluster?.close();
+/** Shows who reads the paths before the first question about a copy or a file. So a prompt never waits for the cluster. */
+function withReaders(session: Session, { line, files }: WriteArguments, cluster: () => OwnCluster): Session {
+  const mayNameFile = line.writes.some(({ keys }) => keys.some(({ name }) => looksLikeFile(name)));
+  if (!session.questions.hasPerson || !(line.source || files.size > 0 || mayNameFile)) return session;
+  async function show(): Promise<void> {
+    try {
+      for (const [path, found] of await cluster().readers(line))
+        session.questions.show(readersCard(`${line.mount}/${path}`, cluster().context, found));
+    } catch {
+      session.signal.throwIfAborted();
+      for (const { path } of line.writes)
+        session.warn(`Can’t tell which namespaces read ${line.mount}/${path}`);
+    }
   }
+  let shown: Promise<void> | undefined;
+  return { ...session, confirm: (question) => (shown ??= show()).then(() => session.confirm(question)) };
 }
 
 async function getConsent(
@@ -165,8 +171,13 @@ async function getConsent(
   const isCopy = line.source !== undefined;
   const doubt = doubts.length === 0 ? undefined : describeUnchecked(doubts);
   if (isCopy && !session.questions.hasPerson) {
-    if (doubt !== undefined)
-      throw refusal(`Chatelaine ${doubt}`, 'Run the line in a terminal, which asks instead.');
+    // In the right Vault, a copy that replaces nothing can't lose a value, whatever the versions are.
+    const mayReplace = line.isRepair && line.writes.some(({ after }) => after > 0);
+    const needs = doubts
+      .filter((each) => each !== 'versions' || mayReplace)
+      .map((each) => neededAccess[each]);
+    const next = `That needs ${listInProse(needs)}. Or run the line in a terminal, which asks instead.`;
+    if (needs.length > 0) throw refusal(`Chatelaine ${doubt}`, next);
     if (!yes)
       throw refusal('there is no terminal to confirm the copy', 'Run the line in a terminal, or add --yes.');
   }

@@ -250,7 +250,7 @@ describe('a copy from a path', () => {
     const { code, text } = await run(line, { types: ['n'] });
     expect(code).toBe(1);
     expect(text).toContain(`Reads version 1 of kv/${from}.`);
-    expect(text).toMatch(/Writes every key to kv\/media\/jellyfin.*ExternalSecrets in .*media.* read it/s);
+    expect(text).toMatch(/Writes every key to kv\/media\/jellyfin.*ExternalSecrets in .*media.* read kv/s);
     expect((await run(line, { types: ['n'], kubeconfig: undefined })).text).toContain(
       'Can’t tell which namespaces',
     );
@@ -280,7 +280,6 @@ describe('a copy from a path', () => {
       /GET.*\/(subkeys|data\/[^?]*$)/,
       'can’t check that no value is replaced',
     ],
-    ['can’t check the versions', 'B', /GET.*metadata/, 'can’t check that the versions'],
     ['names a key that the source lacks', 'C', undefined, 'has no key'],
   ])('stops if it %s', async (_what, key, deny, words) => {
     const [from, to] = [newPath({ A: 's3cret', B: 's3cret' }), newPath({ A: 'kept' })];

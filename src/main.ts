@@ -11,6 +11,7 @@ import { trustSystemCas } from './adapters/clients/tls.ts';
 import { runCompletion } from './app/complete.ts';
 import { restoreWithOwnLogin } from './app/connect/own-login.ts';
 import { slackNames } from './app/connect/slack-names.ts';
+import { type Environment, withoutAgent } from './app/connect/vault-cli.ts';
 import { doctorArguments, runDoctor } from './app/doctor/doctor.ts';
 import { recordChecks } from './app/doctor/record-checks.ts';
 import { findInstallation, fromFeatures } from './app/features.ts';
@@ -210,7 +211,9 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
       hasOwnLogin: ownLogin !== undefined,
       isBrief: styleFor(options).isBrief,
     });
-  const runWrite: RunWrite = (line, stop) => loadAndWrite(cluster, line, AbortSignal.any([signal, stop]));
+  // The copy must reach the same Vault as the rest of this mode, which ignores an agent.
+  const runWrite: RunWrite = (line, stop) =>
+    loadAndWrite(cluster, line, AbortSignal.any([signal, stop]), withoutAgent(process.env));
   return openOwnLoginMode({
     ...access,
     ...ownLogin,
@@ -297,10 +300,10 @@ async function loadAndWrite(
   cluster: CliOptions['cluster'],
   words: readonly string[],
   signal: AbortSignal,
+  env: Environment = process.env,
 ): Promise<number> {
   const { runWrite } = await import('./write.ts');
-  const { env, stdin } = process;
-  const input = quietTerminal() ?? stdin;
+  const input = quietTerminal() ?? process.stdin;
   const writeError = (text: string): void => {
     if (isInTerminal()) quietTerminal()?.silence();
     terminal.writeError(text);

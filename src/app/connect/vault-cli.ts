@@ -36,6 +36,10 @@ export function readAgentAddress(env: Environment): string | undefined {
   return env['BAO_ADDR'] ? env['BAO_AGENT_ADDR'] || undefined : readOwnSetting(env, 'AGENT_ADDR');
 }
 
+export function withoutAgent(env: Environment): Environment {
+  return { ...env, VAULT_AGENT_ADDR: undefined, BAO_AGENT_ADDR: undefined };
+}
+
 /** Returns undefined unless `given` is a valid URL or a Unix socket, which has neither TLS nor a proxy. */
 export function readOwnRoute(env: Environment, given: string): (Network & { address: string }) | undefined {
   const socketPath = /^unix:\/\/(.+)$/.exec(given)?.[1];
@@ -163,6 +167,9 @@ function askTokenHelper(env: Environment, home: string): string | undefined {
     .map((file) => /^[\s{]*"?token_helper"?\s*[=:]\s*"([^"]+)"/m.exec(readIfPossible(file) ?? '')?.[1])
     .find(Boolean);
   if (helper === undefined) return undefined;
+  // The CLI discards input between its questions, but the helper may ask one of its own.
+  const isTaken = process.stdin.isRaw;
+  if (isTaken) process.stdin.setRawMode(false);
   const { status, stdout } = spawnSync(resolve(helper), ['get'], {
     env,
     encoding: 'utf8',
@@ -170,6 +177,7 @@ function askTokenHelper(env: Environment, home: string): string | undefined {
     // The helper prints its prompts, and the reason for a failure, on standard error.
     stdio: ['ignore', 'pipe', 'inherit'],
   });
+  if (isTaken) process.stdin.setRawMode(true);
   return (status === 0 && stdout.trim()) || undefined;
 }
 

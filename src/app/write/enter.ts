@@ -66,11 +66,13 @@ export async function enterValues(
   return payloads;
 }
 
-/** Unlike `set --from-file`, which promises the exact text, this drops blank lines after a single line, and refuses NULs. */
+/** Unlike `set --from-file`, which promises the exact text, this drops blank lines after a single line. */
 function toValue({ mount, writes }: WriteLine, key: KeyName, text: string): FileValue {
   const { value, notes } = valueInText(text.replace(/^([^\r\n]*)[\r\n]+$/, '$1'));
   if (value === '') throw refusal(`the value of ${key} is empty`, again);
-  if (value.includes('\0')) throw refusal(`the value of ${key} has NUL characters`, 'Save it as UTF-8 text.');
+  // This is UTF-16 without a byte order mark. Other NULs only get a warning, because a mounted file may have them.
+  if (value.includes('\0') && value.split('\0').every((part) => part.length <= 1))
+    throw refusal(`the value of ${key} has a NUL beside every character`, 'Save it as UTF-8 text.');
   // One clipboard carries both the line and the value. Every line has a path, but not every line has a request.
   const words = new Set(value.includes('\n') ? [] : value.split(/\s/));
   if (words.has('--after') && writes.some(({ path }) => words.has(`${mount}/${path}`)))

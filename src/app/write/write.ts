@@ -16,6 +16,7 @@ import { openQuestions } from '../../interfaces/terminal/questions.ts';
 import { renderCard, type TerminalStyle } from '../../interfaces/terminal/render-card.ts';
 import { exitCodes } from '../../interfaces/terminal/result.ts';
 import { withIgnoredVariables } from '../connect/ignored-variables.ts';
+import { withoutAgent } from '../connect/vault-cli.ts';
 import { readWriteArguments, type WriteArguments } from './arguments.ts';
 import {
   describeUnchecked,
@@ -51,7 +52,7 @@ export async function runWrite(options: WriteOptions, words: readonly string[]):
     return await connectAndWrite(openSession(options), request);
   } catch (thrown) {
     // Unlike the other commands, this one doesn't ignore an agent.
-    const env = { ...options.env, VAULT_AGENT_ADDR: undefined, BAO_AGENT_ADDR: undefined };
+    const env = withoutAgent(options.env);
     // The signal's reason comes from the main bundle, so it isn't a known error here.
     const error = withIgnoredVariables(thrown === options.signal.reason ? stopped() : thrown, env);
     if (!isKnownError(error)) throw error;

@@ -40,6 +40,7 @@ test.each([
 
 test.each([
   ['a file that is named like a key', key, { piped: value, files: { [value]: 'inside' } }, 'inside'],
+  ['a file with a NUL', key, { piped: 'key', files: { key: 'one\0two' } }, 'one\0two'],
   ['compact JSON', 'config.json', { piped: '{"a":1}' }, '{"a":1}'],
   ['another command', 'HOOK', { piped: 'tool write log --after 3' }, 'tool write log --after 3'],
 ])('takes %s', async (_what, name, shell, expected) => {

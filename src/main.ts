@@ -498,8 +498,7 @@ function interrupted(): ChatelaineError {
     code: 'stopping',
     activity: 'running the command',
     problem: 'the command was interrupted',
-    state:
-      'If an operation had started, a bot pod will finish it. A wait for a value that wasn’t written is cancelled.',
+    state: 'If a change had started, a bot pod will finish it. A request for a value may still be open.',
     next: say`Run ${suggest('secret status')} to check the result.`,
   });
 }

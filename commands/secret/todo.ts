@@ -153,6 +153,12 @@ async function openCard(
   return {
     ...card,
     lines: [...(card.lines ?? []), ...lines, ...(await freezesInTheWay(context, found))],
-    actions: [...nextActions(found.filter(({ mayAct }) => mayAct)), ...apps.actions],
+    actions: [
+      ...nextActions(
+        found.filter(({ mayAct }) => mayAct),
+        context,
+      ),
+      ...apps.actions,
+    ],
   };
 }

@@ -1,11 +1,11 @@
 /** Records a leak without the bot, and leaves the replacement to the person's next commands. */
 
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
-import type { CommandReply, Text } from '../../../src/core/cards/card.ts';
+import { type CommandReply, formatMarkup, type Text } from '../../../src/core/cards/card.ts';
 import { noteSteps, type PlanStep } from '../../../src/core/plan.ts';
 import { listKeys } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
-import { describeBatchScope } from '../../../src/workflows/rotation/batch/cards.ts';
+import { describeBatchScope, formatBullet } from '../../../src/workflows/rotation/batch/cards.ts';
 import { type BatchPlan, isRoleItem, type ManualCause } from '../../../src/workflows/rotation/batch/state.ts';
 import { recordLeak, unrecordedPaths } from '../../../src/workflows/rotation/leaks/record.ts';
 import { manualTasks, revocationOf } from './preview.ts';
@@ -48,6 +48,9 @@ export async function recordOnly(context: CommandContext, plan: BatchPlan): Prom
         botCommand('secret rotate', { target, properties, path }),
       ],
     );
+  const { refused = [], accepted = [] } = Object.groupBy(manual, ({ cause }) =>
+    cause === 'refused' ? cause : 'accepted',
+  );
   const hasOthers = others !== undefined || manual.some(({ cause }) => unrecordable.includes(cause));
   const isRecorded = steps.length > 0 && gaps.length === 0 && !hasOthers;
   return {
@@ -60,7 +63,8 @@ export async function recordOnly(context: CommandContext, plan: BatchPlan): Prom
         ...revocations,
         ...gaps,
         ...rotations,
-        ...manualTasks({ ...plan, state: { ...state, others } }),
+        ...manualTasks({ ...plan, manual: accepted, state: { ...state, others } }),
+        ...refused.map(({ what, next }) => formatMarkup(formatBullet(what, next))),
         ['For each key’s next step, run ', botCommand('secret todo', {})],
       ],
     },

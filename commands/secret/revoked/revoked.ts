@@ -235,7 +235,10 @@ async function recordConfirmation(
   );
   const next = rest.length > 0 ? rest : findNextAfterLeak(open, path);
   const facts = (): ResultFacts => ({ secret: secret.name, todo: open.map(workFacts) });
-  const actions = nextActions(next.filter((each) => mayWorkOn(context, each)));
+  const actions = nextActions(
+    next.filter((each) => mayWorkOn(context, each)),
+    context,
+  );
   if (working.length > 0)
     return {
       card: {

@@ -137,7 +137,7 @@ function provideAction({ name, target }: Secret, { missing }: PathStatus): Actio
 function provideActions(secret: Secret, paths: readonly PathStatus[], unmet: Inventory): readonly Action[] {
   if (
     unmet.some((each) => causeOf(each) === 'not-in-vault') &&
-    !paths.some(({ lost, removed }) => lost ?? removed?.length)
+    !paths.some(({ lost, needsOldValue }) => lost ?? needsOldValue)
   )
     return [
       {

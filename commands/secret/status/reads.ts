@@ -45,6 +45,7 @@ import type { RotationPolicy } from '../../../src/keys/metadata/rotation-policy.
 import { readVerifiedVersion, readVersionRecords } from '../../../src/keys/metadata/versions.ts';
 import { inputsAt } from '../../../src/keys/selection/missing.ts';
 import { findLeaves, readKeyTree } from '../../../src/keys/selection/nested.ts';
+import { unprotectedKeys } from '../../../src/keys/selection/removed.ts';
 import { keysNamedByReaders } from '../../../src/keys/selection/select.ts';
 import { readMaxLifetimeMs } from '../../../src/workflows/rotation/kinds/dynamic-role.ts';
 import { describeExpiry } from '../../../src/workflows/rotation/kinds/dynamic-role-cards.ts';
@@ -84,6 +85,8 @@ export interface PathStatus {
   readonly similar?: readonly string[] | undefined;
   /** Names the ordinary keys that a workload loses at its next start. */
   readonly removed?: readonly Text[];
+  /** Whether `secret new` would refuse to give one of those keys a first value. */
+  readonly needsOldValue?: boolean;
   readonly facts: ResultEntry<'paths'> | ResultEntry<'roles'>;
 }
 
@@ -207,12 +210,13 @@ async function readRemoval(
   context: CommandContext,
   { target }: Secret,
   used: { readonly path: VaultPath; readonly metadata: SecretMetadata },
-): Promise<Pick<PathStatus, 'lost' | 'removed'>> {
+): Promise<Pick<PathStatus, 'lost' | 'removed' | 'needsOldValue'>> {
   const all = await findRemovedKeys(context, used, [target]);
   const lines = await removedKeyLines(context, all, used.metadata.currentVersion);
+  const keys = all.map(({ key }) => key);
   return all.some(({ protectsData }) => protectsData)
     ? { lost: { isCertain: true, lines } }
-    : { removed: lines };
+    : { removed: lines, needsOldValue: unprotectedKeys(target, used.path, keys).length > 0 };
 }
 
 function inVault({ fleet, view }: CommandContext): string {

@@ -50,6 +50,7 @@ export function withWork(
       .filter((each) => mayWorkOn(context, each) && each.next !== 'inspect' && !each.obstacle)
       // An undelivered version is only listed here if its app works.
       .map((each) => ({ ...each, needsUndo: false })),
+    context,
   );
   const links = renewalLinks([...items, ...catalog.paths.flatMap(linksOf)]);
   return {

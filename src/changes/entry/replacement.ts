@@ -19,7 +19,7 @@ const Keys = z
 
 const Write = z.object({ path: z.string(), before: z.int() });
 
-/** What a state waits for. If `before` differs, a version has appeared that may be the earlier request's. */
+/** The awaited writes. If `before` differs, a version has appeared that may be the earlier request's. */
 const Awaited = z.union([
   z.object({ paths: z.array(Write.extend({ keys: Keys })) }),
   Write.extend({ properties: Keys, restores: z.int().optional() }),

@@ -16,7 +16,7 @@ import { readVersionRecords } from '../../keys/metadata/versions.ts';
 import { keyStatesOf, setupOf } from '../../keys/state/read.ts';
 import { confirmation, usage } from '../../keys/state/record.ts';
 import { inspectionContextOf } from '../delivery/plan/context.ts';
-import { hasDefaultUndo } from './default-undo.ts';
+import { predictUndo } from './default-undo.ts';
 import { findDeliveredKeys, wasDeliveredToo } from './delivered-keys.ts';
 import { describeRecordError, recordAuthor, recordVerifiedVersion } from './record-version.ts';
 import type { VersionState } from './state.ts';
@@ -63,8 +63,7 @@ export async function recordVersion(
       ...moreMetadata(metadata),
     }),
     observe(metadata) {
-      if (before > 0 && !hasDefaultUndo(context, context.state, metadata))
-        context.update({ hasNoDefaultUndo: true });
+      if (before > 0) context.update(predictUndo(context, context.state, metadata, context.clock.now()));
     },
   });
   context.update(unrecorded === undefined ? { recorded: true } : { unrecorded });

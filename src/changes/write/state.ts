@@ -44,6 +44,7 @@ export interface VersionState extends DeliveryState, Pick<ValueWrite, 'issued' |
   readonly lastProvenVersion?: number | undefined;
   readonly hasNoEarlierWrite?: true | undefined;
   readonly hasNoDefaultUndo?: true | undefined;
+  readonly undoRestoresLeak?: true | undefined;
   readonly skipsRestart?: true | undefined;
   readonly destroysPrevious?: boolean | undefined;
   readonly dropsWorking?: DroppedVersion | undefined;
@@ -78,6 +79,8 @@ export const versionFields = {
   hasNoEarlierWrite: z.literal(true).optional(),
   /** Set if an undo of this write has to name its version. */
   hasNoDefaultUndo: z.literal(true).optional(),
+  /** It only changes the result's advice, so 0.8.0 may ignore it. */
+  undoRestoresLeak: z.literal(true).optional(),
   /** Set by `--no-restart`. */
   skipsRestart: z.literal(true).optional(),
   /** Set if Vault keeps only one version of the path, so that there is no way back. */

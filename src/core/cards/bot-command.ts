@@ -89,6 +89,7 @@ export class BotCommand {
     plan?: string;
     dryRun?: boolean;
     ownLogin?: true;
+    rollback?: false;
   }): BotCommand {
     return new BotCommand(this.#start, { ...this.#args, ...args });
   }

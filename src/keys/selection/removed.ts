@@ -6,7 +6,7 @@ import type { Dated } from '../metadata/dates.ts';
 import { markedEncryptionKeys } from '../metadata/locations.ts';
 import { hasOutsideWrites } from '../metadata/values/records.ts';
 import { pathStateOf } from '../state/path.ts';
-import { includesKey } from './missing.ts';
+import { includesKey, inputsAt, isFailingSecret } from './missing.ts';
 import { dottedNames, readKeysOfVersions } from './versions.ts';
 
 /** A key that the newest version lacks. */
@@ -19,6 +19,15 @@ export interface FormerKey {
 /** Whether the ExternalSecret would extract the key under one of these names. */
 export function isExtractedAs({ reads }: SyncedSecret, key: KeyName, names: readonly string[]): boolean {
   return reads.some(({ prefix = '' }) => names.includes(prefix + key));
+}
+
+/**
+ * Keeps the keys that get no first value after a removal. An extract syncs without such a key, so no failing sync
+ * protects the old value, which the running pods may need.
+ */
+export function unprotectedKeys(secret: SyncedSecret, path: VaultPath, keys: readonly KeyName[]): KeyName[] {
+  const ofSpec = [...secret.reads.map(({ property }) => property), ...inputsAt(secret, path)];
+  return isFailingSecret(secret) ? [] : keys.filter((key) => !ofSpec.includes(key));
 }
 
 const maxVersionsCompared = 10;

@@ -215,16 +215,27 @@ export function buttonsOf(items: readonly WorkItem[]): ReadonlyMap<WorkItem, Act
 
 const maxActions = 3;
 
-export function nextActions(items: readonly WorkItem[]): readonly Action[] {
+export function nextActions(
+  items: readonly WorkItem[],
+  { ownCluster }: { readonly ownCluster?: unknown } = {},
+): readonly Action[] {
   // The bot delivers nothing from a path while its server may lack a password in it.
   const held = new Set(items.filter(({ kind }) => kind === 'password-not-set').map(({ path }) => path));
   const possible = distinctProblems(items).filter(
     ({ kind, path }) => kind === 'password-not-set' || !held.has(path),
   );
-  return uniqueBy(
-    [...buttonsOf(possible.filter(hasButton).slice(0, maxActions)).values()],
-    (each) => each.command.line,
+  const actions = [...buttonsOf(possible.filter(hasButton).slice(0, maxActions))].map(([item, action]) =>
+    // Without the bot, the only record of a leak is metadata that other tools can erase.
+    ownCluster !== undefined && replacesLeak(item)
+      ? { ...action, command: action.command.with({ rollback: false, ownLogin: true }) }
+      : action,
   );
+  return uniqueBy(actions, (each) => each.command.line);
+}
+
+function replacesLeak(item: WorkItem): boolean {
+  const isReplacement = [nextSteps.set, nextSteps.rotate].includes(nextStepOf(item));
+  return isReplacement && item.kind === 'leaked' && item.role === undefined;
 }
 
 /** Opens the form that asks for the reason. */

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -34,6 +34,8 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** Interrupts the CLI, like Ctrl-C, as soon as it logs this text. */
   readonly interruptAt?: string | undefined;
+  /** Replaces that Ctrl-C. */
+  readonly interrupt?: (child: ChildProcess) => void;
 }
 
 /** Starts the world. Each run is a separate process without a TTY. */
@@ -45,14 +47,13 @@ export async function openShell(options: WorldOptions): Promise<Shell> {
   return {
     world,
     printed,
-    async run(words, { over = {}, config, env = {}, interruptAt, input } = {}) {
+    async run(words, { over = {}, config, env = {}, ...rest } = {}) {
       runs += 1;
       const file = join(folder, `${runs}.yaml`);
       await writeFile(file, config ?? stringify({ ...world.configuration, ...over }));
       const ran = await runProgram(bundle, ['--config', file, ...words], {
         env: { ...world.env, ...env },
-        interruptAt,
-        input,
+        ...rest,
       });
       printed.push(ran.out, ran.err);
       return ran;
@@ -68,7 +69,7 @@ export async function openShell(options: WorldOptions): Promise<Shell> {
 export function runProgram(
   bundle: Bundle,
   words: readonly string[],
-  { env, interruptAt, input }: RunOptions,
+  { env, interruptAt, input, interrupt = (child) => child.kill('SIGINT') }: RunOptions,
 ): Promise<Ran> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [bundle.program, ...words], {
@@ -82,7 +83,7 @@ export function runProgram(
     const look = (): void => {
       if (interrupted || interruptAt === undefined || !(out + err).includes(interruptAt)) return;
       interrupted = true;
-      child.kill('SIGINT');
+      interrupt(child);
     };
     child.stdout?.on('data', (chunk: Buffer) => {
       out += chunk.toString();

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { openShell } from '../bot/run-terminal.ts';
 
 test('Ctrl-C in a terminal immediately hands the operation to a bot pod, and reports it', async () => {
@@ -21,4 +21,17 @@ test('Ctrl-C in a terminal immediately hands the operation to a bot pod, and rep
   } finally {
     await close();
   }
+}, 60_000);
+
+test('a script’s set that was killed and started again delivers the value', async () => {
+  const { world, run, close } = await openShell({ configuration: { limits: { settleSeconds: 0 } } });
+  onTestFinished(close);
+  const path = 'media/jellyfin';
+  const set = ['secret', 'set', path, 'api-key'];
+  const interruptAt = `write kv/${path}`;
+  expect((await run(set, { interruptAt, interrupt: (child) => child.kill('SIGKILL') })).code).toBeNull();
+  const write = () => world.vault.write(path, { ...world.vault.read(path).data, 'api-key': 'new' }, 'script');
+  const { code, out, err } = await run(set, { interruptAt, interrupt: write });
+  expect(code, out + err).toBe(0);
+  expect(world.kubernetes.secretValue('media', 'jellyfin-secret', 'api-key')).toBe('new');
 }, 60_000);

@@ -14,6 +14,7 @@ import { formatObjectName } from '../../../core/names/names.ts';
 import { runsPods } from '../../../core/ports/workloads.ts';
 import { nameOrCount, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
+import { isValueSuspect } from '../../delivery/blame.ts';
 import { adviceLines, canSync, syncAction } from '../../delivery/cards/advice.ts';
 import {
   type Conclusion,
@@ -98,7 +99,10 @@ export function rollBackAction(
   return { label, command: botCommand('secret undo', { target, path, version }) };
 }
 
-function noWayBackLines({ destroysPrevious, dropsWorking, write }: VersionState): readonly Text[] {
+function noWayBackLines(state: VersionState): readonly Text[] {
+  const { destroysPrevious, dropsWorking, write } = state;
+  if (state.undoRestoresLeak && state.restores === undefined && isValueSuspect(state))
+    return ['The old value has leaked, so set a working one instead of going back.'];
   if (dropsWorking && !destroysPrevious) return [`Warning: ${describeDroppedVersion(dropsWorking)}.`];
   return destroysPrevious && write.version !== undefined
     ? ['This change can’t be undone, because Vault keeps only one version of this path.']
@@ -111,7 +115,10 @@ export function versionToUndoTo({ recorded, hasNoDefaultUndo, before }: VersionS
 }
 
 function rollBackActions(state: VersionState): readonly Action[] {
-  return state.before > 0 && state.restores === undefined && !state.destroysPrevious
+  return state.before > 0 &&
+    state.restores === undefined &&
+    !state.destroysPrevious &&
+    !state.undoRestoresLeak
     ? [rollBackAction(state, 'Undo', versionToUndoTo(state))]
     : [];
 }

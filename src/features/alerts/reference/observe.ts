@@ -22,7 +22,7 @@ import type { KeysAt, SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { Vault } from '../../../core/ports/vault.ts';
 import type { UnreadyWorkload, Workloads } from '../../../core/ports/workloads.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import { isExtractedAs, readFormerKeys } from '../../../keys/selection/removed.ts';
+import { isExtractedAs, readFormerKeys, unprotectedKeys } from '../../../keys/selection/removed.ts';
 import type { ReferenceObservation } from './incidents.ts';
 
 type MountPorts = StuckPorts & { readonly cluster: Pick<Cluster, 'health'> };
@@ -143,11 +143,16 @@ async function wasRemoved(
   keys: readonly string[],
   call: Call,
 ): Promise<boolean> {
-  const reads = pathsOf(reader).map(async (path) =>
-    readFormerKeys({ vault, call }, { path, metadata: await vault.metadata(path, call) }),
-  );
-  const former = await Promise.all(reads).catch(fallBackTo([], call));
-  return former.flat().some(({ key }) => isExtractedAs(reader, key, keys));
+  const reads = pathsOf(reader).map(async (path) => {
+    const former = await readFormerKeys(
+      { vault, call },
+      { path, metadata: await vault.metadata(path, call) },
+    );
+    const names = former.map(({ key }) => key);
+    return unprotectedKeys(reader, path, names);
+  });
+  const removed = await Promise.all(reads).catch(fallBackTo([], call));
+  return removed.flat().some((key) => isExtractedAs(reader, key, keys));
 }
 
 /** If several mounts find a pod stuck on a Secret, the first that can name an ExternalSecret reports it, or else the first. */

@@ -16,9 +16,8 @@ import { answersAt } from '../../../keys/answer/read.ts';
 import { noEntries } from '../../../keys/metadata/lists.ts';
 import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
 import { issuerEntriesAt } from '../../../keys/selection/issuer-entries.ts';
-import { inputsAt, isFailingSecret } from '../../../keys/selection/missing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
-import { readFormerKeys } from '../../../keys/selection/removed.ts';
+import { readFormerKeys, unprotectedKeys } from '../../../keys/selection/removed.ts';
 import { mayRead } from '../../../keys/selection/select.ts';
 import { maxOfferedKeys } from '../../../workflows/new-values/request.ts';
 import { type AppSecrets, hasNeverSynced } from '../apps.ts';
@@ -235,15 +234,13 @@ async function offerPath(
   };
 }
 
-/** An extract syncs without a removed key, so the running pods may need its old value, which no failing sync protects. */
 async function assertNotRemoved(
   context: OfferContext,
   [secret]: AppSecrets,
   { keys, ...read }: Parameters<typeof readFormerKeys>[1] & Pick<PathNeeds, 'keys'>,
 ): Promise<void> {
-  const ofSpec = [...secret.reads.map(({ property }) => property), ...inputsAt(secret, read.path)];
-  const ofWorkloads = keys.filter((key) => !ofSpec.includes(key));
-  if (isFailingSecret(secret) || ofWorkloads.length === 0) return;
+  const ofWorkloads = unprotectedKeys(secret, read.path, keys);
+  if (ofWorkloads.length === 0) return;
   const former = await readFormerKeys(context, read);
   const removed = ofWorkloads.filter((name) => former.some(({ key }) => key === name));
   if (removed.length === 0) return;

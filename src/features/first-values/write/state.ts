@@ -23,6 +23,7 @@ export const PathVersion = SetState.pick({
   lastProvenVersion: true,
   hasNoEarlierWrite: true,
   hasNoDefaultUndo: true,
+  undoRestoresLeak: true,
   destroysPrevious: true,
   dropsWorking: true,
   confirms: true,

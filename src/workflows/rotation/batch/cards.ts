@@ -477,8 +477,9 @@ function undoActions(state: BatchState): readonly Action[] {
     isRoleItem(item) || (item.version ?? 0) < 2 ? [] : item,
   );
   const written = stoppedRotations(state).flatMap((each) => kvStateOf(each) ?? []);
-  return items.slice(0, maxUndoActions).map((item) => {
+  return items.slice(0, maxUndoActions).flatMap((item) => {
     const own = written.find(({ path, target }) => path === item.path && target === item.target);
+    if (own?.undoRestoresLeak) return [];
     return rollBackAction(item, `Undo ${item.target}`, own && versionToUndoTo(own));
   });
 }

@@ -34,6 +34,21 @@ function open(custom: Record<string, string> = {}) {
   return { harness, issuers, ask, report };
 }
 
+test.each([`${path} password`, 'media/ap* --confirm'])(
+  'rotate %s offers no undo to a leaked value, however often it fails',
+  async (scope) => {
+    const { harness } = open({ 'chatelaine-leaked': 'v7', 'chatelaine-locations': 'password=vault-only' });
+    rejectNewValues(harness, path, 'password');
+    for (const line of [`secret rotate ${scope}`, `${rotatePassword} --confirm`]) {
+      const before = newestValue(harness, path, 'password');
+      const card = await harness.ask(line);
+      expect(newestValue(harness, path, 'password'), wordsOf(card)).not.toBe(before);
+      expect(card.state).toBe('failure');
+      expect(JSON.stringify(card)).not.toContain('secret undo');
+    }
+  },
+);
+
 describe('an automatic rollback', () => {
   test.each([
     ['a rotation of another key', false, false],
@@ -45,7 +60,9 @@ describe('an automatic rollback', () => {
     await ask(`secret leaked ${path} --confirm`);
     if (isOverwritten) harness.vault.overwrite(path, { 'api-key': 'other', password: canary });
     if (isUnrecorded) harness.vault.fails.set('annotate', fault('vault-denied'));
-    expect(await ask(rotatePassword)).toContain('because the old value was reported as leaked');
+    const result = await ask(rotatePassword);
+    expect(result).toContain('because the old value was reported as leaked');
+    expect(result).not.toContain('secret undo');
     expect(newestValue(harness, path, 'password')).not.toBe(canary);
   });
 

@@ -1,0 +1,110 @@
+/** A leak that is reported without the bot. Each command is a separate process, against the mocks. */
+
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { startWorld } from '../../../playground/world.ts';
+import { type Bundle, buildBundle } from '../../support/bundle.ts';
+import { runProgram } from './run-terminal.ts';
+
+const app = 'media/jellyfin';
+let bundle: Bundle;
+
+beforeAll(async () => {
+  bundle = await buildBundle();
+});
+
+afterAll(() => bundle.remove());
+
+async function open({ hasBot = false } = {}) {
+  const methods: string[] = [];
+  const world = await startWorld({ record: ({ method }) => void methods.push(method) });
+  const HOME = await mkdtemp(join(tmpdir(), 'chatelaine-leak-'));
+  onTestFinished(async () => void (await Promise.all([world.close(), rm(HOME, { recursive: true })])));
+  const { kubernetes, vault } = world;
+  const account = kubernetes.object('ServiceAccount', 'chatelaine', 'chatelaine');
+  if (!hasBot) kubernetes.remove('ServiceAccount', 'chatelaine', 'chatelaine');
+  const own = { HOME, KUBECONFIG: join(HOME, 'config'), VAULT_ADDR: vault.url, VAULT_TOKEN: vault.rootToken };
+  await writeFile(own.KUBECONFIG, kubernetes.kubeconfig(kubernetes.adminToken));
+  const { server } = kubernetes.objects('ClusterSecretStore')[0].spec.provider.vault;
+  async function run(line: string, env: Readonly<Record<string, string>> = own) {
+    const { code, out, err } = await runProgram(bundle, line.split(' '), { env });
+    return { code, text: out + err };
+  }
+  const change = (line: string) => run(`${line} --own-login --yes --store-address ${server}`);
+  async function installBot(): Promise<void> {
+    kubernetes.put(account);
+    // The old tokens ended with the deleted ServiceAccount.
+    const folder = dirname(world.config);
+    await writeFile(join(folder, 'kubernetes-token'), kubernetes.issueToken('chatelaine', 'chatelaine'));
+    await writeFile(
+      join(folder, 'vault-token'),
+      kubernetes.issueToken('chatelaine', 'chatelaine', ['vault']),
+    );
+  }
+  return { world, methods, run, change, installBot };
+}
+
+test('a script without --own-login writes nothing, and exits with 1', async () => {
+  const { run, methods } = await open();
+  expect((await run(`secret leaked ${app} api-key --confirm`)).code).toBe(1);
+  expect(methods.filter((each) => each !== 'GET')).toEqual([]);
+});
+
+test('the next step has --no-rollback, until a bot is installed and honours the record', async () => {
+  const { world, run, change, installBot } = await open();
+  await change(`secret leaked ${app} api-key`);
+  for (const line of [`secret todo ${app} --own-login`, `secret status ${app} --own-login`])
+    expect((await run(line)).text).toMatch(/secret rotate .* --no-rollback --own-login\n/);
+  await installBot();
+  const withBot = async (line: string) => (await run(`${line} --config ${world.config}`, world.env)).text;
+  expect(await withBot(`secret todo ${app}`)).toMatch(/^(?!.*no-rollback).*has leaked.*secret rotate/s);
+  world.vault.write(app, { ...world.vault.read(app).data, 'api-key': 'new' }, 'ada');
+  expect(await withBot(`secret undo ${app} --version 7 --dry-run`)).toContain('reported as leaked');
+});
+
+test('after a vendor’s key is revoked, its set has --no-rollback', async () => {
+  const { change } = await open();
+  await change('secret leaked media/plex claim-token');
+  const { text } = await change('secret revoked media/plex claim-token');
+  expect(text).toContain('set media/plex claim-token --no-rollback --own-login --store-address');
+});
+
+test('the command for an installed bot doesn’t repeat a typed password', async () => {
+  const { change } = await open({ hasBot: true });
+  const { text } = await change(`secret leaked ${app} hunter2`);
+  expect(text).toContain(`secret leaked ${app} KEY`);
+  expect(text).not.toContain('hunter2');
+});
+
+test.each([
+  ['nothing else', [], 'Recorded the leak'],
+  ['a query', [{ find: { path: 'shop', name: { regexp: 'web' } } }], 'isn’t fully recorded'],
+  ['an unsupported path', [{ extract: { key: 'shop/a b' } }], 'isn’t fully recorded'],
+])('the title says whether all is recorded, if a secret reads a path and %s', async (_what, more, title) => {
+  const { world, change } = await open();
+  for (const path of ['shop/web', 'shop/a b']) world.vault.write(path, { TOKEN: 'old' }, 'ada');
+  world.kubernetes.put({
+    apiVersion: 'external-secrets.io/v1',
+    kind: 'ExternalSecret',
+    metadata: { namespace: 'shop', name: 'web' },
+    spec: {
+      secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
+      dataFrom: [{ extract: { key: 'shop/web' } }, ...more],
+    },
+  });
+  expect((await change('secret leaked shop')).text).toContain(title);
+});
+
+test('the result says why a key can’t be rotated', async () => {
+  const { world, change } = await open();
+  await fetch(`${world.vault.url}/v1/kv/metadata/${app}`, {
+    method: 'PATCH',
+    headers: { 'x-vault-token': world.vault.rootToken, 'content-type': 'application/merge-patch+json' },
+    body: JSON.stringify({ custom_metadata: { 'managed-by': 'external-secrets' } }),
+  });
+  const { text } = await change(`secret leaked ${app} api-key`);
+  expect(text).toContain('PushSecret');
+  expect(text).not.toContain('see Details');
+});

@@ -272,7 +272,8 @@ async function restoreVersion(
     const flags = { ...request, target, path, version: restores, from: before, confirm: true };
     const maySee = visibleNamespaces(context.permissions, context.actor);
     const card = restorePreviewCard(state, typedCommand(undo, flags), { maySee });
-    return { card, planned: { kind: restoreType.kind, state } };
+    const isSafe = effects !== undefined && (effects.isLeaked ?? effects.dead) === undefined;
+    return { card, planned: { kind: restoreType.kind, state }, restores: { version: restores, isSafe } };
   }
   await takeOver({ kind: restoreType.kind, state });
   return { operationCard: await start(context, restoreType, state, [lock]) };

@@ -13,7 +13,6 @@ import { worksWithOwnLogin } from '../../interfaces/terminal/own-login.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';
 import { worksReadOnly } from '../../interfaces/terminal/read-only-commands.ts';
 import { splitMarkup } from '../../interfaces/terminal/shell-commands.ts';
-import { assumptionIn } from '../../keys/answer/assumption.ts';
 import {
   declinedAnswer,
   guidedPlan,
@@ -28,7 +27,7 @@ import {
   withSourceHint,
   withStepsFirst,
 } from './cards.ts';
-import { findAssumed, findUndo, findUndoWarnings, restoresBadValue } from './next-steps.ts';
+import { findAssumed } from './next-steps.ts';
 import { type Screen, withoutUndo } from './screen.ts';
 import { assertParsedNeedsNoBot } from './supported.ts';
 import type { WriteGate } from './write-gate.ts';
@@ -41,22 +40,20 @@ export interface Conversation {
   readonly yes: boolean;
   /** Set for a person who gave neither `--yes` nor `--output json`. Only they are led on to another command. */
   readonly isGuided: boolean;
-  /** Set by `--no-rollback`, also for a command that the request leads to. */
-  readonly keepsNewValue: boolean;
   /** Set if the request took the place of a question. */
   readonly assumption?: KeyAssumption | undefined;
   /** Set if the request is an undo that the person didn't type: the result of the change that broke an app. */
-  readonly offeredAfter?: CommandReply | undefined;
-  /** Throws if the plan must not run. Returns its card, with this mode's notes. */
-  checkPlan(request: DispatchRequest, steps: readonly PlanStep[], card: Card): Promise<Card>;
+  readonly offeredAfter?: Card | undefined;
+  /** Throws if the plan must not run. Returns this mode's notes about it. */
+  checkPlan(request: DispatchRequest, steps: readonly PlanStep[]): Promise<readonly Text[]>;
+  readonly withAccess: (card: Card, isAsked: boolean) => Card;
   /** Throws unless the Vault is known to be this cluster's. May ask. */
   confirmVault(): Promise<void>;
   /** The last check before a change. */
   beforeChange(request: DispatchRequest): Promise<void>;
 }
 
-/** `warnings` are the lines that a short offer to undo must keep. */
-type Shown = CommandReply & { readonly card: Card; readonly warnings?: readonly Text[] | undefined };
+type Shown = CommandReply & { readonly card: Card };
 
 /** Every request first stops at its plan, while nothing can be written. Throws the errors of the checks. */
 export async function converse(conversation: Conversation, request: DispatchRequest): Promise<CommandReply> {
@@ -72,14 +69,16 @@ export async function converse(conversation: Conversation, request: DispatchRequ
   const plan = answer.facts?.().plan;
   if (plan === undefined)
     return askQuestion(conversation, request, { ...answer, card: withoutUnknownPlan(card) });
-  const { offeredAfter } = conversation;
-  if (offeredAfter && restoresBadValue(answer)) return { card: noUndoOffered };
-  const shown = {
-    ...answer,
-    card: await conversation.checkPlan(request, plan.steps, card),
-    warnings: offeredAfter && findUndoWarnings({ ...answer, card }, offeredAfter),
-  };
+  if (conversation.offeredAfter && !answer.restores?.isSafe) return { card: noUndoOffered };
+  const notes = await conversation.checkPlan(request, plan.steps);
+  const shown = { ...answer, card: withMoreLines(adaptPlan(conversation, rawArgs, card), notes) };
   return isDryRun(rawArgs) ? shown : confirmPlan(conversation, request, shown, plan.id);
+}
+
+/** While an app is down, nothing is repeated from the plan that the person has just confirmed. */
+function adaptPlan(conversation: Conversation, rawArgs: RawArguments, card: Card): Card {
+  const { offeredAfter, isGuided, screen, withAccess } = conversation;
+  return offeredAfter ? screen.withoutRepeats(card) : withAccess(card, isGuided && !isDryRun(rawArgs));
 }
 
 function send({ dispatcher, isGuided }: Conversation, request: DispatchRequest): Promise<CommandReply> {
@@ -129,17 +128,13 @@ function isQuestion({ command, rawArgs }: DispatchRequest, { card, outcome }: Sh
 }
 
 /** An offer of first values is no question here, because its button only leads to the plan. A person may choose to copy, or answer a guess. */
-function findOfferButton(
+function acceptsOffer(
   { questions, yes, isGuided }: Conversation,
   { rawArgs }: DispatchRequest,
-  { actions = [] }: Card,
-): Action | undefined {
-  if (rawArgs['provide'] !== unknownPlan || isDryRun(rawArgs)) return undefined;
-  const mayCopy = actions.some(({ command }) => 'copy' in command.args);
-  const hasGuess =
-    isGuided && actions.some(({ command }) => String(command.args['source']).endsWith('=encryption-key'));
-  if ((mayCopy || hasGuess) && questions.hasPerson && !yes && rawArgs['confirm'] !== true) return undefined;
-  return actions.find(({ command: { args } }) => args['provide'] !== undefined && !('copy' in args));
+  { mayCopy, hasGuess }: NonNullable<CommandReply['offer']>,
+): boolean {
+  if (rawArgs['provide'] !== unknownPlan || isDryRun(rawArgs)) return false;
+  return !(mayCopy || (hasGuess && isGuided)) || !questions.hasPerson || yes || rawArgs['confirm'] === true;
 }
 
 async function askQuestion(
@@ -154,12 +149,9 @@ async function askQuestion(
       { ...conversation, assumption: assumed.assumption },
       requestOf(conversation, request, assumed),
     );
-  const accept = findOfferButton(conversation, request, answer.card);
-  if (accept !== undefined) {
+  if (answer.offer && acceptsOffer(conversation, request, answer.offer)) {
     showWithoutChoices(conversation, isGuided ? withSourceHint(answer.card) : answer.card);
-    // The button would drop the answers that were typed as flags.
-    const provide = String(accept.command.args['provide']);
-    return converse(conversation, { ...request, rawArgs: { ...request.rawArgs, provide } });
+    return converse(conversation, { ...request, rawArgs: { ...request.rawArgs, provide: answer.offer.id } });
   }
   if (!questions.hasPerson || !isQuestion(request, answer)) return answer;
   const action = await questions.choose(showWithoutChoices(conversation, answer.card).map(withEffect));
@@ -222,10 +214,12 @@ async function askAboutPlan(
   answer: Shown,
   id: string,
 ): Promise<CommandReply> {
-  const { assumption, isGuided } = conversation;
+  const { questions, assumption, isGuided } = conversation;
   const card = isGuided && !isPreview(answer) ? guidedPlan(request, answer.card, assumption) : answer.card;
   await conversation.confirmVault();
-  const action = await (askBriefly(conversation, answer) ?? showAndAsk(conversation, request, card));
+  const choices = showWithoutChoices(conversation, card);
+  if (assumption?.how === 'enter') questions.show(sourceCard(assumption));
+  const action = await chooseAmong(conversation, request, answer, choices);
   if (action === undefined) return declinedAnswer(request);
   if (action.command.args['plan'] !== id) return follow(conversation, request, action);
   const isAsTyped = action.confirms && !isPreview(answer);
@@ -237,37 +231,11 @@ async function askAboutPlan(
   );
 }
 
-const undoQuestion = 'Put the old value back?';
-
-/** While an app is down, only the warnings come before the question. Returns undefined for any other plan. */
-function askBriefly(
-  { questions, screen, offeredAfter }: Conversation,
-  { card, warnings = [] }: Shown,
-): Promise<Action | undefined> | undefined {
-  const result = offeredAfter?.operationCard;
-  const [only, another] = card.actions ?? [];
-  if (result === undefined || !screen.shortens(result) || another !== undefined) return undefined;
-  const { lines = [] } = screen.withoutCautions({ ...card, lines: warnings });
-  for (const title of lines) questions.show({ state: 'warning', title });
-  const details = [result, { ...card, actions: [], requestId: undefined }];
-  return questions.confirm(undoQuestion, details).then((agrees) => (agrees ? only : undefined));
-}
-
-function showAndAsk(
-  conversation: Conversation,
-  request: DispatchRequest,
-  card: Card,
-): Promise<Action | undefined> {
-  const { questions, assumption } = conversation;
-  const choices = showWithoutChoices(conversation, card);
-  if (assumption?.how === 'enter') questions.show(sourceCard(assumption));
-  return chooseAmong(conversation, request, choices);
-}
-
 /** `--rereads` has already answered the question that the other buttons ask. */
 async function chooseAmong(
   { questions, offeredAfter }: Conversation,
   { rawArgs, command: { name } }: DispatchRequest,
+  { restores }: CommandReply,
   all: readonly Action[],
 ): Promise<Action | undefined> {
   const choices = all.filter(
@@ -277,7 +245,8 @@ async function chooseAmong(
   if (only === undefined) return undefined;
   if (another !== undefined) return questions.choose(choices);
   const hint = name === 'secret set' && !('fromFile' in rawArgs) ? ' You enter the value next.' : '';
-  return (await questions.confirm(offeredAfter ? undoQuestion : `${only.label}?${hint}`)) ? only : undefined;
+  const question = offeredAfter ? `Put the old value (v${restores?.version}) back?` : `${only.label}?${hint}`;
+  return (await questions.confirm(question, offeredAfter && [offeredAfter])) ? only : undefined;
 }
 
 /** A plan ID that the user typed stays, so that another plan doesn't run in its place. */
@@ -292,13 +261,12 @@ async function runPlan(
   confirmed: DispatchRequest,
   shownPlan: Card,
 ): Promise<CommandReply> {
-  const { gate, yes, screen, keepsNewValue } = conversation;
-  const vendors = await findVendors(conversation, request);
+  const { gate, yes, screen } = conversation;
   await conversation.beforeChange(request);
-  screen.start(shownPlan, { isEntered: request.command.name === 'secret set', keepsNewValue });
+  screen.start(shownPlan, request.command.name === 'secret set');
   const answer = await gate.whileOpen(() => send(conversation, confirmed));
   await offerUndo(conversation, request, answer);
-  adviseRevocation(conversation, vendors, answer);
+  adviseRevocation(conversation, answer);
   const { card, operationCard } = answer;
   if (card === undefined)
     return operationCard === undefined ? interruptedAnswer(request, gate.hasWritten) : answer;
@@ -313,24 +281,9 @@ function showChangedPlan(conversation: Conversation, request: DispatchRequest): 
   return converse(conversation, { ...request, rawArgs });
 }
 
-/** `set` doesn't ask where a key comes from, but a dry run of its rotation does. */
-async function findVendors(conversation: Conversation, request: DispatchRequest): Promise<KeyAssumption[]> {
-  if (conversation.assumption !== undefined) return [conversation.assumption];
-  if (!conversation.isGuided || request.command.name !== 'secret set') return [];
-  const { target, path, properties } = request.rawArgs;
-  const replies = [properties].flat().map((key) => {
-    const args = { target, path, properties: key && [String(key)], dryRun: true } as RawArguments;
-    const command = botCommand('secret rotate', args);
-    return send(conversation, requestOf(conversation, request, { command }));
-  });
-  return (await Promise.all(replies)).flatMap((reply) => assumptionIn(reply) ?? []);
-}
-
-/** The result only has this advice, with a to-do item, if the key's metadata says that a vendor issues it. */
-function adviseRevocation({ questions }: Conversation, vendors: KeyAssumption[], reply: CommandReply): void {
-  const { state, actions = [] } = reply.operationCard ?? {};
-  if (state !== 'success' || actions.some(({ command }) => command.name === 'secret revoked')) return;
-  for (const each of vendors) if (each.revokeAt !== undefined) questions.show(revocationCard(each));
+function adviseRevocation({ questions }: Conversation, { operationCard, vendorKeys }: CommandReply): void {
+  if (operationCard?.state === 'success')
+    for (const key of vendorKeys ?? []) questions.show(revocationCard(key));
 }
 
 /** Whatever becomes of the undo, the command's result is still that its value broke an app. */
@@ -339,33 +292,25 @@ async function offerUndo(
   request: DispatchRequest,
   failed: CommandReply,
 ): Promise<void> {
-  const { questions, screen, isGuided, keepsNewValue } = conversation;
+  const { questions, screen } = conversation;
   const { operationCard: result } = failed;
-  if (!isGuided || keepsNewValue || result === undefined) return;
-  const wasShortened = screen.shortens(result);
-  const undo = await runOffer(conversation, request, failed);
-  const { card } = undo;
-  // Once the undo has written, its own result says what to do, and the advice to undo is outdated.
-  if (wasShortened && !hasWrittenVersion(undo))
-    questions.show(restOfResult(card === noUndoOffered ? withoutUndo(result) : result));
-  if (card !== undefined) questions.show(card);
-}
-
-function hasWrittenVersion({ operationCard, facts }: CommandReply): boolean {
-  return operationCard !== undefined && facts?.().paths?.[0]?.version !== undefined;
-}
-
-async function runOffer(
-  conversation: Conversation,
-  request: DispatchRequest,
-  failed: CommandReply,
-): Promise<CommandReply> {
-  const command = findUndo(request, failed);
-  if (command === undefined) return {};
-  const undo = requestOf(conversation, request, { command });
-  const offer = { ...conversation, assumption: undefined, offeredAfter: failed };
-  return converse(offer, undo).catch((error: unknown) => {
+  const undo = result && screen.undoToOffer(result);
+  const from = undo && writtenVersion(failed);
+  if (result === undefined || undo === undefined || from === undefined) return;
+  // This binds the undo to exactly this write, and lets it choose the version to restore.
+  const command = botCommand('secret undo', { ...undo.args, version: undefined, from });
+  const undoing = requestOf(conversation, request, { command });
+  const offer = { ...conversation, assumption: undefined, offeredAfter: result };
+  const answer = await converse(offer, undoing).catch((error: unknown) => {
     if (!isKnownError(error)) throw error;
-    return error.code === 'stopping' ? declinedAnswer(undo) : refusedAnswer(undo, error);
+    return error.code === 'stopping' ? declinedAnswer(undoing) : refusedAnswer(undoing, error);
   });
+  // Once the undo has written, its own result says what to do, and the advice to undo is outdated.
+  if (questions.isBrief && writtenVersion(answer) === undefined)
+    questions.show(restOfResult(answer.card === noUndoOffered ? withoutUndo(result) : result));
+  if (answer.card !== undefined) questions.show(answer.card);
+}
+
+function writtenVersion({ operationCard, facts }: CommandReply): number | undefined {
+  return operationCard && facts?.().paths?.[0]?.version;
 }

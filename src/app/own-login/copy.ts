@@ -1,18 +1,12 @@
 /** Runs the line of `chatelaine write` that a copy waits for, so that the person needs no second terminal. */
 
-import { type Card, plainText } from '../../core/cards/card.ts';
-import { isWriteLine } from '../../core/cards/shell-command.ts';
+import type { Card } from '../../core/cards/card.ts';
 import { describeUnknown } from '../../core/errors.ts';
 import type { OperationSurface } from '../../core/ports/surface.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';
 
 /** Takes the words after `chatelaine write`, prints its own result, and returns the exit code. */
 export type RunWrite = (words: readonly string[], signal: AbortSignal) => Promise<number>;
-
-function findCopyLine({ state, lines = [] }: Card): string | undefined {
-  const all = state === 'working' ? lines.map((line) => plainText(line)) : [];
-  return all.find((line) => isWriteLine(line) && / --from(?:-secret)? /.test(line));
-}
 
 /** The operation's messages wait for the copy, because a redraw would erase its question. */
 export function surfaceThatCopies(
@@ -25,14 +19,14 @@ export function surfaceThatCopies(
   let asking: { readonly line: string; readonly stop: AbortController } | undefined;
   /** A question must not outlive its line. A write that has begun is finished anyway. */
   const stopUnlessShown = (card: Card): void => {
-    if (findCopyLine(card) !== asking?.line) asking?.stop.abort();
+    if (card.awaitedCopy !== asking?.line) asking?.stop.abort();
   };
   const current = (card: Card): Card =>
-    usedLine !== undefined && findCopyLine(card) === usedLine ? { ...card, lines: [], actions: [] } : card;
+    usedLine !== undefined && card.awaitedCopy === usedLine ? { ...card, lines: [], actions: [] } : card;
   return {
     async show(place, card, ...rest) {
       stopUnlessShown(card);
-      const line = findCopyLine(card);
+      const line = card.awaitedCopy;
       const show = (): ReturnType<OperationSurface['show']> => surface.show(place, current(card), ...rest);
       if (line === undefined || line === usedLine) return copying.then(show);
       const stop = new AbortController();

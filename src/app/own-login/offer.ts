@@ -14,12 +14,18 @@ interface Offer {
 }
 
 /** Returns the options to run the command with. The plan names the login, and the person has to confirm it. */
-export function offerOwnLogin(options: CliOptions, { commands, hasPerson, folder }: Offer): CliOptions {
-  const mayAsk = hasPerson && options.output === 'text' && options.ownLogin === undefined;
-  if (!mayAsk || !hasNoConfiguration(options)) return options;
+export function offerOwnLogin(options: CliOptions, offer: Offer): CliOptions {
+  const ownLogin = options.ownLogin ?? impliedLogin(options, offer);
+  if (ownLogin === undefined) return options;
+  const { name, rawArgs } = previewRequest(offer.commands, options.words);
+  const keepsNewValue = ownLogin.hasNoRollback || rawArgs['rollback'] === false || name === 'secret leaked';
+  return { ...options, ownLogin: { ...ownLogin, keepsNewValue } };
+}
+
+function impliedLogin(options: CliOptions, { commands, hasPerson, folder }: Offer): CliOptions['ownLogin'] {
+  if (!hasPerson || options.output !== 'text' || !hasNoConfiguration(options)) return undefined;
   const { name, isDryRun, rawArgs } = previewRequest(commands, options.words);
   const wouldHelp = !worksReadOnly(name, isDryRun) && isForOwnLogin(name, rawArgs);
-  if (!wouldHelp || rawArgs['ownLogin'] === false || findInstallation(folder) !== undefined) return options;
-  const keepsNewValue = rawArgs['rollback'] === false || name === 'secret leaked';
-  return { ...options, ownLogin: { yes: false, storeAddress: undefined, keepsNewValue } };
+  if (!wouldHelp || rawArgs['ownLogin'] === false || findInstallation(folder) !== undefined) return undefined;
+  return { yes: false, storeAddress: undefined };
 }

@@ -4,7 +4,6 @@ import type { FileValue, ValueFiles } from '../../changes/entry/terminal.ts';
 import type { CommandReply } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
-import { isDryRun } from '../../interfaces/dispatcher/plan/flags.ts';
 import { type CliOptions, clusterFlags, type OwnLoginFlags } from '../../interfaces/terminal/command-line.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';
 import type { LoadedConfiguration } from '../../setup/config/load.ts';
@@ -34,7 +33,7 @@ const usualDurationMs = 10 * 60_000;
 
 /** Throws like `openOwnAccess`. */
 export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMode> {
-  const { clock, questions, yes, storeAddress, signal } = options;
+  const { clock, questions, yes, storeAddress, signal, keepsNewValue = false } = options;
   const call = { signal, requestId: 'own-login' };
   // A suggested command repeats the names of the files, so none of them may turn out to be a mistyped value.
   const fromFiles = new Map<string, FileValue>();
@@ -58,23 +57,20 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
   let running: DispatchRequest | undefined;
   const isGuided = questions.hasPerson && !yes && options.output === 'text';
   const prompt = promptOnce(questions, fromFiles, isGuided);
-  const screen = new Screen(questions, isGuided);
-  const conversationWith = (runner: TerminalRunner, keepsNewValue: boolean): Conversation => ({
+  const screen = new Screen({ isBrief: questions.isBrief, isGuided, keepsNewValue });
+  const conversationWith = (runner: TerminalRunner): Conversation => ({
     dispatcher: runner.dispatcher,
     questions,
     screen,
     gate,
     yes,
     isGuided,
-    keepsNewValue,
-    async checkPlan(request, steps, card) {
+    withAccess: (card, isAsked) => withAccess(card, assumed(), isAsked),
+    async checkPlan(request, steps) {
       const wayBack = await checkPlan({ ...runner, surveyor, call }, steps);
       const { expires } = runner.home.vault.session();
       const tokenExpires = Date.parse(expires ?? '') - clock.now() < usualDurationMs ? expires : undefined;
-      return withMoreLines(
-        withAccess(card, assumed(), isGuided && !isDryRun(request.rawArgs)),
-        describeOwnPlan(request, { steps, wayBack, tokenExpires, isGuided, keepsNewValue }),
-      );
+      return describeOwnPlan(request, { steps, wayBack, tokenExpires, isGuided, keepsNewValue });
     },
     confirmVault: () =>
       (vaultConfirmation ??= confirmVault(
@@ -89,8 +85,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     running = request;
     try {
       await assertNoBot(search, request, call);
-      const keepsNewValue = options.keepsNewValue === true || request.rawArgs['rollback'] === false;
-      const answer = await converse(conversationWith(runner, keepsNewValue), request);
+      const answer = await converse(conversationWith(runner), request);
       const { card, refusal } = answer;
       // The wrong context or address is a likely cause.
       return card && refusal ? { ...answer, card: withMoreLines(card, describeAccess(assumed())) } : answer;

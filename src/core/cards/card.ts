@@ -40,6 +40,10 @@ export interface Card {
   readonly requestId?: string;
   /** The Vault that the card is about, if several are configured. with-vault-cli.ts turns this into text. */
   readonly vault?: CardVault | undefined;
+  /** Set if the new value is the likely cause of a failure, and this would revert it. Never stored or printed. */
+  readonly undo?: BotCommand | undefined;
+  /** The `chatelaine write` that a copy waits for, as its journal has it. Never stored or printed. */
+  readonly awaitedCopy?: string | undefined;
 }
 
 interface CardVault {
@@ -327,6 +331,12 @@ export interface KeyAssumption {
 
 export interface CommandReply {
   readonly assumption?: KeyAssumption | undefined;
+  /** The replaced keys that seem to be a vendor's, if the result doesn't say to revoke their old values. */
+  readonly vendorKeys?: readonly KeyAssumption[];
+  /** Set if the card offers first values, which `--provide` with this ID accepts. */
+  readonly offer?: { readonly id: string; readonly mayCopy: boolean; readonly hasGuess: boolean } | undefined;
+  /** Set for the preview of an undo. A version is safe unless a value in it has leaked, was revoked or has expired. */
+  readonly restores?: { readonly version: number; readonly isSafe: boolean };
   /** Shown only to the requester. */
   readonly card?: Card;
   /**

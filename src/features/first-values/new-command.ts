@@ -3,7 +3,7 @@
 import { type FirstValueArguments, showOnly } from '../../../commands/secret/new/first-values.ts';
 import type { Call } from '../../core/async/call.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
-import { type Action, type Card, type CommandReply, capitalise } from '../../core/cards/card.ts';
+import { type Action, type CommandReply, capitalise } from '../../core/cards/card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { visibleNamespaces } from '../../engine/permissions/permissions.ts';
@@ -21,7 +21,14 @@ import { describeSimilarPaths, findFormerPaths, lacksOf, withFormerPaths } from 
 import { findSign, secretOf } from './move-in/signs.ts';
 import type { CopySource } from './move-in/sources.ts';
 import { startMoveIn, startPathCopy } from './move-in/start.ts';
-import { describeSource, isDoubtful, offerCard, oldDataQuestion, ownershipQuestion } from './offer/cards.ts';
+import {
+  describeSource,
+  isDoubtful,
+  offerCard,
+  offerFacts,
+  oldDataQuestion,
+  ownershipQuestion,
+} from './offer/cards.ts';
 import { needsNewApp, type OfferedKey } from './offer/keys.ts';
 import { keysOfOffer, type Offer } from './offer/offer.ts';
 import { type FoundOffer, findOffer } from './offer/request.ts';
@@ -46,7 +53,7 @@ export async function provideFirstValues(
   if (found === undefined) throw nothingMissing(given.target);
   // A copy takes nothing from the offer, but an answer about its readers only holds for that offer.
   const isTypedCopy = copy === true && request.provide === showOnly;
-  if (!found.isShown && !isTypedCopy) return { card: await showOffer(context, found.offer, request) };
+  if (!found.isShown && !isTypedCopy) return showOffer(context, found.offer, request);
   const question = await findQuestion(context, found, {
     ...given,
     ...request,
@@ -101,7 +108,11 @@ function namedSource(
 }
 
 /** The answers to earlier questions are dropped, because they were about another plan. */
-async function showOffer(context: CommandContext, offer: Offer, request: FirstValuesRequest): Promise<Card> {
+async function showOffer(
+  context: CommandContext,
+  offer: Offer,
+  request: FirstValuesRequest,
+): Promise<CommandReply> {
   const { permissions, actor } = context;
   const { provide, source = [], needs, into, reason } = request;
   const chosen = keysOfOffer(offer).flatMap(({ id, isChosen, hint }) =>
@@ -110,9 +121,10 @@ async function showOffer(context: CommandContext, offer: Offer, request: FirstVa
   const args = { provide: offer.id, source: chosen, needs, into, reason };
   const { found, gaps } = await findFormerPaths(context, lacksOf(offer), 'change');
   if (gaps.length > 0) context.addNote?.('former-paths-unchecked');
+  const withFormer = withFormerPaths(offer, found, (each) => maySeePath(context, each));
   const card = withFormerAdvice(
     offerCard(offer, args, visibleNamespaces(permissions, actor)),
-    withFormerPaths(offer, found, (each) => maySeePath(context, each)),
+    withFormer,
     args,
     actor.surface === 'slack' ? 'person' : 'script',
   );
@@ -123,7 +135,8 @@ async function showOffer(context: CommandContext, offer: Offer, request: FirstVa
       ? describeSimilarPaths(context, lack)
       : [],
   );
-  return { ...card, lines: [...changed, ...(await Promise.all(similar)).flat(), ...(card.lines ?? [])] };
+  const lines = [...changed, ...(await Promise.all(similar)).flat(), ...(card.lines ?? [])];
+  return { card: { ...card, lines }, offer: offerFacts(withFormer, args) };
 }
 
 /** Each question has its own flag, so that one answer lifts only one guard. */

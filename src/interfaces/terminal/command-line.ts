@@ -18,6 +18,8 @@ export interface OwnLoginFlags {
   readonly files?: ReadonlyMap<string, string>;
   /** Set by `--no-rollback`: nothing may restore or offer the old value, which may have leaked. */
   readonly keepsNewValue?: boolean;
+  /** Whether that flag was typed. `offerOwnLogin` derives `keepsNewValue` from this and the command. */
+  readonly hasNoRollback?: boolean;
 }
 
 export interface CliOptions {

@@ -22,13 +22,13 @@ export function readOwnLoginFlags(
   // `rotate` has a `--no-rollback` of its own.
   const taken = ['--own-login', '--yes', ...(words[1] === 'set' ? ['--no-rollback'] : [])];
   const rest = typed.filter((word) => !taken.includes(word));
-  const keepsNewValue = typed.includes('--no-rollback') || words[1] === 'leaked';
+  const hasNoRollback = typed.includes('--no-rollback');
   const address = parseFlags(rest, ['--store-address']);
   const { files, words: left } = readFileFlags(address.words);
   const storeAddress = address.flagWithoutValue === undefined ? address.flags.get('--store-address') : '';
   return {
     words: [...left, ...words.slice(end)],
-    ownLogin: { yes: typed.includes('--yes'), storeAddress, files, keepsNewValue },
+    ownLogin: { yes: typed.includes('--yes'), storeAddress, files, hasNoRollback },
   };
 }
 

@@ -3,7 +3,7 @@
 import type { CommandReply, KeyAssumption } from '../../core/cards/card.ts';
 import { untilSeenToWork, type ValueOrigin } from '../../core/products/replacement.ts';
 import { RefusalError } from '../refusals/refusal-error.ts';
-import type { KeyAnswer } from './answer.ts';
+import { findObstruction, type KeyAnswer } from './answer.ts';
 import { describeKeyReason } from './reason.ts';
 
 /** Returns undefined if a person has to be asked. */
@@ -21,6 +21,14 @@ export function assumptionFor(answers: readonly KeyAnswer[]): KeyAssumption | un
     'Say no if another system needs the old value, or if stored data is encrypted with it.',
   ];
   return { how: 'generate', keys: answers.map(({ key }) => key), lines };
+}
+
+/** Returns undefined unless a rotation would send a person to the key's vendor. */
+export function vendorOf(answer: KeyAnswer): KeyAssumption | undefined {
+  const refusal = findObstruction([answer], 'command')?.refusal;
+  if (refusal?.code === 'issued-elsewhere') return vendorAssumption(answer.key, refusal.origin);
+  const isLikely = refusal?.code === 'location-unknown' && answer.appearance.kind === 'issued';
+  return isLikely ? assumptionFor([answer]) : undefined;
 }
 
 export function vendorAssumption(

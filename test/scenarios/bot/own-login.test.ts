@@ -9,13 +9,11 @@ import { commands } from '../../../commands/index.ts';
 import type { Received } from '../../../playground/http-stand-in.ts';
 import { startWorld } from '../../../playground/world.ts';
 import { stoppedEarly } from '../../../src/app/own-login/cards.ts';
-import { findUndoWarnings } from '../../../src/app/own-login/next-steps.ts';
 import { openOwnLoginMode } from '../../../src/app/own-login/own-login.ts';
 import { suggestionFormatter } from '../../../src/app/own-login/suggestions.ts';
 import { readValueFile } from '../../../src/app/value-file.ts';
 import { runWrite } from '../../../src/app/write/write.ts';
 import { startTerminal } from '../../../src/app.ts';
-import { describeKeyChanges } from '../../../src/changes/operations/restore/effects.ts';
 import { systemClock } from '../../../src/core/clock.ts';
 import { createLog } from '../../../src/core/log.ts';
 import { runCli } from '../../../src/interfaces/terminal/cli.ts';
@@ -491,15 +489,15 @@ test.each([
     'agrees',
     { types: ['y', 'wrong', 'y'] },
     {},
-    /offers the last working value.*enter the value next.*\n✗ [^\n]*crashes[^\n]*\n[^\n]*exit[^\n]*\n\nPut the old value back\?.*✓ Undid/s,
+    /offers the last working value.*enter the value next.*\n✗ [^\n]*crashes[^\n]*\n[^\n]*exit[^\n]*\n· Undo .*will revert api-key.*Put the old value \(v7\) back\?.*✓ Undid/s,
   ],
   [
     'asks for details',
     { types: ['y', 'wrong', '?', ''] },
     {},
-    /back\? .*previous version is v7.*a copy of v7.*back\? .*secret undo.*was not undone/s,
+    /a copy of v7.*back\? .*previous version is v7.*back\? .*secret undo.*was not undone/s,
   ],
-  ['presses Ctrl-C', { types: ['y', 'wrong'] }, {}, /Put the old value back\?.*was not undone\n$/s],
+  ['presses Ctrl-C', { types: ['y', 'wrong'] }, {}, /Put the old value \(v7\) back\?.*was not undone\n$/s],
   [
     'has a leak',
     { types: ['y', 'wrong', 'y'] },
@@ -510,7 +508,7 @@ test.each([
     'gave --no-rollback',
     { types: ['y', 'wrong', 'y'], keepsNewValue: true },
     {},
-    /^(?!.*(?:secret undo|value back\?)).*new value stays.*crashes.*don’t go back/s,
+    /^(?!.*(?:secret undo| back\?)).*new value stays.*crashes.*don’t go back/s,
   ],
   ['gave --yes', { yes: true, types: ['wrong', 'y'] }, {}, /stays until you undo/],
 ])('an entered value crashes the app, and the person %s', async (who, options, custom, message) => {
@@ -560,6 +558,7 @@ test('after two wrong values, the offered undo restores the one that worked', as
   kubernetes.setBehavior(app, { crashes: 'on new value' });
   await run(`secret set ${app} api-key`, { types: ['y', 'wrong', 'n'] });
   const { text } = await run(`secret set ${app} api-key`, { types: ['y', 'also-wrong', 'y'] });
+  expect(text).toContain('Put the old value (v7) back?');
   expect(value(), text).toBe(old);
 });
 
@@ -583,20 +582,10 @@ test('rotate --no-rollback doesn’t offer the old value, even after it has aske
   ]) {
     kubernetes.setBehavior(target, { crashes: 'on new value' });
     const line = `secret rotate ${target} ${key} --no-rollback`;
-    const { code, text, reads } = await run(line, { types: [...typed, 'y'] });
-    expect.soft(text).not.toMatch(/secret undo|value back\?/);
+    const { code, text, reads } = await run(line, { types: [...typed, 'y'], keepsNewValue: true });
+    expect.soft(text).not.toMatch(/secret undo| back\?/);
     expect.soft([code, reads], text).toEqual([3, []]);
   }
-});
-
-test('a short offer to undo keeps the warning that other keys would change', () => {
-  const failed = { facts: () => ({ paths: [{ keys: ['token'] }] }) };
-  const warningsWith = (line: string) =>
-    findUndoWarnings({ card: { state: 'info', title: 'Undo?', lines: [line] } }, failed);
-  const effects = { reverted: ['token'], removed: [], paused: [] };
-  const [own] = describeKeyChanges(effects, 'v7', false);
-  const [others] = describeKeyChanges({ ...effects, mayRevertOthers: true }, 'v7', false);
-  expect([warningsWith(own), warningsWith(others)]).toEqual([[], [others]]);
 });
 
 test('a caution in the plan isn’t repeated', async () => {

@@ -1,9 +1,11 @@
 import { once } from 'node:events';
 import { expect, test, vi } from 'vitest';
 import { surfaceThatCopies } from '../../../src/app/own-login/copy.ts';
+import { botCommand } from '../../../src/core/cards/bot-command.ts';
+import { toStoredCard } from '../../../src/core/cards/stored-card.ts';
 
 const line = 'chatelaine write kv/a --after 0 --from-secret a --for home/a';
-const waiting = { state: 'working', title: 'Copy', lines: [[{ code: line }]] };
+const waiting = { state: 'working', title: 'Copy', awaitedCopy: line, lines: [[{ code: line }]] };
 
 async function open(runWrite) {
   const shown = [];
@@ -16,7 +18,7 @@ async function open(runWrite) {
 
 test.each([
   ['fails', { state: 'failure', title: 'Too late' }],
-  ['gets another line', { ...waiting, lines: [[{ code: line.replace('kv/a', 'kv/a KEY') }]] }],
+  ['gets another line', { ...waiting, lines: [], awaitedCopy: line.replace('kv/a', 'kv/a KEY') }],
 ])('the copy’s question ends when its request %s', async (_what, card) => {
   const runWrite = vi.fn((_words, signal) => once(signal, 'abort').then(() => 1));
   const { shown, update } = await open(runWrite);
@@ -24,7 +26,7 @@ test.each([
   expect(runWrite.mock.lastCall[1].aborted).toBe(false);
   await update(card);
   expect(shown.at(-1)).toEqual(card);
-  expect(JSON.stringify(shown)).not.toContain(line);
+  expect(JSON.stringify(shown.map(({ lines }) => lines))).not.toContain(line);
 });
 
 test('an internal error is shown without its message, and the line is printed', async () => {
@@ -32,4 +34,16 @@ test('an internal error is shown without its message, and the line is printed', 
   await update(waiting);
   expect(questions.show.mock.lastCall[0].title).toMatch(/internal error: TypeError$/);
   expect(shown[0]).toEqual(waiting);
+});
+
+test('a line that a card only shows isn’t run', async () => {
+  const runWrite = vi.fn(async () => 0);
+  const surface = surfaceThatCopies({ show: vi.fn() }, runWrite, { show: vi.fn() });
+  await surface.show({}, { ...waiting, awaitedCopy: undefined });
+  expect(runWrite).not.toHaveBeenCalled();
+});
+
+test('journals and JSON output don’t get the facts that only the terminal needs', () => {
+  const stored = toStoredCard({ ...waiting, undo: botCommand('secret undo', { target: 'home/a' }) });
+  expect(stored).toEqual({ state: 'working', title: 'Copy', lines: waiting.lines });
 });

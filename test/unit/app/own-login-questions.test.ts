@@ -139,6 +139,15 @@ test('the example manifests in Chatelaine’s own clone don’t count as an inst
   expect(await offer(rotate, { cwd: import.meta.dirname })).toMatchObject({ yes: false });
 });
 
+test.each([
+  ['secret set media/jellyfin', { hasNoRollback: true }, true],
+  ['secret leaked media/jellyfin', {}, true],
+  [`${rotate} --no-rollback`, {}, true],
+  [rotate, {}, false],
+])('whether a script’s %s keeps its new value', async (line, ownLogin, keepsNewValue) => {
+  expect(await offer(line, { ownLogin, hasPerson: false })).toMatchObject({ keepsNewValue });
+});
+
 test('the implied login keeps --no-rollback for the commands that are suggested next', async () => {
   expect(await offer(`${rotate} --no-rollback`)).toMatchObject({ keepsNewValue: true });
 });

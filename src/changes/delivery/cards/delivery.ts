@@ -181,10 +181,7 @@ interface Ending {
   readonly error: StopReason | undefined;
 }
 
-function conclude(
-  { state, inventory, error }: Ending,
-  wording: DeliveryWording,
-): Pick<Card, 'state' | 'title' | 'lines' | 'actions'> {
+function conclude({ state, inventory, error }: Ending, wording: DeliveryWording): Card {
   const { noun, incomplete } = wording;
   const verdict = verdictOf(inventory);
   if (verdict.closed && error === undefined) return concludeSuccess(state, inventory, wording);
@@ -237,7 +234,7 @@ function concludeIncomplete(
   problem: DeliveryProblem,
   error: StopReason | undefined,
   incomplete: IncompleteWording,
-): Omit<Conclusion, 'state'> {
+): Omit<Card, 'state'> {
   const { target } = state;
   const isFrozen = error?.code === 'frozen';
   const { lines = [], actions = [] } = incomplete;
@@ -245,7 +242,7 @@ function concludeIncomplete(
     incomplete.explain(problem.why).trim(),
     describeLockOut(state, incomplete.isPasswordSetByVault),
   ].filter((each): each is string => Boolean(each));
-  const remedies = remediesFor(state, incomplete, isFrozen);
+  const { undo, ...remedies } = remediesFor(state, incomplete, isFrozen);
   return {
     title: problem.isAboutOthers === true ? `${target}: ${problem.clause ?? problem.title}` : problem.title,
     lines: [
@@ -256,6 +253,7 @@ function concludeIncomplete(
       ...lines,
     ],
     actions: [...remedies.actions, ...ownValueActions(openOthers(state)), ...actions],
+    ...(undo && { undo }),
   };
 }
 
@@ -264,7 +262,7 @@ function remediesFor(
   state: TargetedDelivery,
   { rollBack }: IncompleteWording,
   isFrozen: boolean,
-): { readonly lines: readonly Text[]; readonly actions: readonly Action[] } {
+): Required<Pick<Card, 'lines' | 'actions'>> & Pick<Card, 'undo'> {
   const enter = enterAction(state, state.target);
   // An ExternalSecret that was failing before needs a repair first.
   const wasFailing =
@@ -274,7 +272,7 @@ function remediesFor(
     return { lines: [], actions: sync };
   if (!isValueSuspect(state)) return { lines: [], actions: [...sync, rollBack] };
   const line = ['To go back to the previous value, run ', rollBack.command, '.'];
-  return { lines: [line], actions: [rollBack, ...sync] };
+  return { lines: [line], actions: [rollBack, ...sync], undo: rollBack.command };
 }
 
 function stopProblem(

@@ -42,7 +42,7 @@ export function restorePreviewCard(
   };
 }
 
-export function describeRestore(state: RestoreState, status: Pick<OperationStatus, 'maySee'>): string {
+function describeRestore(state: RestoreState, status: Pick<OperationStatus, 'maySee'>): string {
   const { mount, path, before, restores } = state;
   const { consumers } = visibleState(state, visibilityFor(state, status));
   const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatWorkload);

@@ -97,11 +97,7 @@ export function withHazards(card: Card, { effects }: Rollback): Card {
   return { ...card, state: 'warning', title };
 }
 
-export function describeKeyChanges(
-  effects: RestoreEffects,
-  version: string,
-  isDone: boolean,
-): readonly string[] {
+function describeKeyChanges(effects: RestoreEffects, version: string, isDone: boolean): readonly string[] {
   const { reverted, removed, mayRevertOthers } = effects;
   const [revert, remove] = isDone ? ['reverted', 'removed'] : ['will revert', 'will remove'];
   const others = `any ${reverted.length > 0 ? 'other ' : ''}key that was changed after ${version}`;

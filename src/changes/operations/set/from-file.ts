@@ -1,6 +1,9 @@
 /** Runs `secret set` with values that the CLI reads itself. */
 
-import type { CommandReply } from '../../../core/cards/card.ts';
+import type { CommandReply, KeyAssumption } from '../../../core/cards/card.ts';
+import { vendorOf } from '../../../keys/answer/assumption.ts';
+import { answersAt } from '../../../keys/answer/read.ts';
+import { hasKey, readKeyTree } from '../../../keys/selection/nested.ts';
 import { enterAtPrompt, type TerminalContext, valueFileError, writeEntered } from '../../entry/terminal.ts';
 import { planSet, type SetContext, type SetOptions } from './plan.ts';
 import { planSetWrite } from './set.ts';
@@ -14,17 +17,20 @@ export async function setFromFile(
   const { valueFiles, call } = context;
   if (valueFiles === undefined)
     throw valueFileError('--from-file only works in the CLI', 'Run the command without it.');
-  const [key, second] = (await planSet(context, options)).properties.map(({ name }) => name);
+  const state = await planSet(context, options);
+  const [key, second] = state.properties.map(({ name }) => name);
   if (key === undefined || second !== undefined)
     throw valueFileError('--from-file sets one key', 'Run the command once for each key.');
   const entered = new Map([[key, await valueFiles.read(file, call)]]);
-  return writeEntered(context, valueFiles, entered, (values) =>
+  const vendorKeys = await findVendorKeys(context, state);
+  const reply = await writeEntered(context, valueFiles, entered, (values) =>
     planSetWrite(context, { ...options, keys: [key], values }),
   );
+  return { ...reply, vendorKeys };
 }
 
 /** Returns undefined if there is no prompt. `state` is the plan without the values. */
-export function setAtPrompt(
+export async function setAtPrompt(
   context: TerminalContext & SetContext,
   options: SetOptions,
   state: SetState,
@@ -32,5 +38,21 @@ export function setAtPrompt(
   const { mount, path, properties } = state;
   const keys = properties.map(({ name }) => name);
   const asked = { where: `${mount}/${path}`, keys, shown: { kind: setType.kind, state } };
-  return enterAtPrompt(context, asked, (values) => planSetWrite(context, { ...options, path, keys, values }));
+  const vendorKeys = await findVendorKeys(context, state);
+  const reply = await enterAtPrompt(context, asked, (values) =>
+    planSetWrite(context, { ...options, path, keys, values }),
+  );
+  return reply && { ...reply, vendorKeys };
+}
+
+/** Only a person at a terminal is told about a vendor that the metadata doesn't record. */
+async function findVendorKeys(
+  context: TerminalContext & SetContext,
+  { target, path, before, properties, issued = [] }: SetState,
+): Promise<readonly KeyAssumption[]> {
+  const { vault, call, replyTo } = context;
+  if (replyTo['prompts'] === undefined || before === 0) return [];
+  const [metadata, tree] = await Promise.all([vault.metadata(path, call), readKeyTree(vault, path, call)]);
+  const keys = properties.flatMap(({ name }) => (hasKey(tree, name) && !issued.includes(name) ? name : []));
+  return answersAt(context, { target, path, metadata, tree }, keys).flatMap((each) => vendorOf(each) ?? []);
 }

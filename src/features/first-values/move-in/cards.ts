@@ -48,6 +48,7 @@ export function moveInCard(state: MoveInState, status: OperationStatus): Card {
   const card: Card = {
     state: 'working',
     title: `Copy the values of ${target} into Vault`,
+    awaitedCopy: state.command,
     lines: [
       ...(state.from ? pathInstructions(state, state.from) : instructions(state)),
       `Chatelaine will then sync, restart the app and verify its pods. ${state.from ? 'The old path stays as it is.' : 'Afterwards, stop whatever made the old Secret from updating it. If the ExternalSecret has `creationPolicy: Orphan`, removing the old source may delete the Secret. Run `sync` right afterwards.'}`,

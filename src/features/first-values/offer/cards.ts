@@ -1,7 +1,7 @@
 /** The card that shows an offer, and the questions that come before its write. */
 
 import { botCommand, type SuggestedArguments } from '../../../core/cards/bot-command.ts';
-import type { Action, Card, Text } from '../../../core/cards/card.ts';
+import type { Action, Card, CommandReply, Text } from '../../../core/cards/card.ts';
 import { guideLine } from '../../../core/cards/packaged-files.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
 import { count, listInProse, listKeys, nameKeys, plural } from '../../../core/text.ts';
@@ -90,6 +90,18 @@ function titleOf(offer: Offer): string {
 
 function isComplete({ paths }: Offer): boolean {
   return paths.every(({ keys }) => keys.length > 0);
+}
+
+function lacksKeyNames(offer: Offer, { needs = [] }: OfferArguments): boolean {
+  return !isComplete(offer) && needs.length === 0;
+}
+
+/** Returns undefined if the offer can't be accepted before a question is answered. */
+export function offerFacts(offer: Offer, args: OfferArguments): CommandReply['offer'] {
+  const { id, unplaced, running, former = [] } = offer;
+  if (unplaced !== undefined || lacksKeyNames(offer, args)) return undefined;
+  const hasGuess = keysWithButtons(offer).some(({ guess }) => guess === 'open');
+  return { id, hasGuess, mayCopy: running !== undefined || former.length > 0 };
 }
 
 /** `args.provide` binds the first button to this offer. */
@@ -201,12 +213,11 @@ function offerActions(offer: Offer, args: OfferArguments): readonly Action[] {
     style: 'primary',
     inTerminal: botCommand('secret new', { ...unbound, needs: [...(args.needs ?? []), 'KEY'] }),
   };
-  if (!isComplete(offer) && (args.needs ?? []).length === 0) return [name];
+  if (lacksKeyNames(offer, args)) return [name];
   const inTerminal = botCommand('secret new', { ...unbound, source: [...(args.source ?? []), 'KEY=SOURCE'] });
-  const keys = offer.running || keysOfOffer(offer).length > maxSingleLines ? [] : keysOfOffer(offer);
   return [
     { label: 'Provide the values', command: botCommand('secret new', args), style: 'primary' },
-    ...otherSources(keys, unbound),
+    ...otherSources(keysWithButtons(offer), unbound),
     { ...form, label: 'Change…', inTerminal },
   ];
 }
@@ -223,13 +234,18 @@ function guessLines(offer: Offer): readonly string[] {
 
 const maxKeysWithButtons = 3;
 
-/** Each button shows the changed plan. A wrong guess does more harm if the value is generated, so those keys come first. */
-function otherSources(keys: readonly OfferedKey[], args: OfferArguments): readonly Action[] {
-  const unsure = keys
+/** A wrong guess does more harm if the value is generated, so those keys come first. */
+function keysWithButtons(offer: Offer): readonly OfferedKey[] {
+  const keys = offer.running || keysOfOffer(offer).length > maxSingleLines ? [] : keysOfOffer(offer);
+  return keys
     .filter(({ guess, hint }) => guess === 'open' || hint !== undefined)
     .toSorted((a, b) => Number(a.recipe === undefined) - Number(b.recipe === undefined))
     .slice(0, maxKeysWithButtons);
-  return unsure.flatMap((key) =>
+}
+
+/** Each button shows the changed plan. */
+function otherSources(keys: readonly OfferedKey[], args: OfferArguments): readonly Action[] {
+  return keys.flatMap((key) =>
     sourceButtons(key).map(([label, source]) => ({
       label,
       command: botCommand('secret new', { ...args, source: [...(args.source ?? []), `${key.id}=${source}`] }),

@@ -94,11 +94,9 @@ export function connectVault(options: VaultOptions): VaultAdapter {
   const namespace = trimSlashes(options.namespace ?? '');
   const certificates = new ServerCertificates(clock);
   const tls = options.caFile === undefined ? options.tls : { ca: readCa(options.caFile, options.name) };
-  const transport = new Transport(
-    { ...tls, onCertificate: certificates.note },
-    options.proxy,
-    options.headers,
-  );
+  const transport = new Transport({ ...tls, onCertificate: certificates.note }, options.proxy, {
+    headers: options.headers,
+  });
   const connection: VaultConnection = {
     send: openClient(address, options.namespace, transport),
     transport,

@@ -4,7 +4,7 @@ import { checkFingerprint, type FingerprintPart, versionsOf } from '../../change
 import type { WriteLine } from '../../changes/entry/line.ts';
 import { type ExternalSecret, type OwnCluster, otherContext } from './cluster.ts';
 import { askAgain, logIn, refusal } from './errors.ts';
-import type { OwnVault } from './vault.ts';
+import { isOtherVault, type OwnVault } from './vault.ts';
 
 export interface CheckedLine {
   /** What neither matched nor differed, because the bot or the person couldn't read it. */
@@ -19,9 +19,8 @@ export async function checkLine(
   cluster: () => OwnCluster,
 ): Promise<CheckedLine> {
   const { mount, writes, source } = line;
-  const facts = { ...vault, createdTime: () => undefined, uid: () => undefined };
   // This needs no token, so it comes before the errors that another Vault would give for one.
-  if (checkFingerprint(line, facts).different?.includes('vault'))
+  if (isOtherVault(line, vault))
     throw refusal(
       `the line doesn’t match the Vault, namespace or mount at ${vault.address}`,
       'Check VAULT_ADDR, VAULT_AGENT_ADDR and VAULT_NAMESPACE, or their BAO_ forms.',
@@ -32,19 +31,20 @@ export async function checkLine(
   );
   if (![...stored.values()].some(Boolean) && (await vault.isLoggedOut()))
     throw refusal(`your Vault login is missing, has expired, or can’t use ${mount}`, logIn, 'vault-login');
-  for (const { path, after } of writes) {
-    const { currentVersion = after } = stored.get(path) ?? {};
-    if (currentVersion !== after) throw versionMoved(`${mount}/${path}`, after, currentVersion);
-  }
+  for (const { path, after } of writes) assertNewest(`${mount}/${path}`, after, stored.get(path));
   const externalSecrets = source?.kind === 'secrets' ? await cluster().externalSecrets(source) : [];
   const { different = [], unknown = [] } = checkFingerprint(line, {
-    ...facts,
+    ...vault,
     createdTime: (path, version) =>
       stored.get(path)?.versions.find((each) => each.version === version)?.createdTime,
     uid: (name) => externalSecrets.find(({ metadata }) => metadata.name === name)?.metadata.uid,
   });
   assertNoneDiffers(different, cluster);
   return { unchecked: unknown, externalSecrets };
+}
+
+function assertNewest(where: string, after: number, stored?: { readonly currentVersion: number }): void {
+  if (stored && stored.currentVersion !== after) throw versionMoved(where, after, stored.currentVersion);
 }
 
 function assertNoneDiffers(different: readonly FingerprintPart[], cluster: () => OwnCluster): void {

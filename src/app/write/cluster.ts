@@ -77,6 +77,9 @@ export function openOwnCluster(options: ClusterOptions, call: Call): OwnCluster 
   const access = { how: 'kubeconfig', file, context: cluster.context, isPersonal: true } as const;
   const { send, connection } = openSurveyor({ ...options, access, log: silentLog });
   const context = oneLine(connection.config.getCurrentContext(), 200);
+  // A login in the browser can take longer than a request may, and its plugin has the terminal meanwhile.
+  const logIn = (): Promise<unknown> =>
+    untilAborted(loadCredentials(connection, 'logging in to the cluster'), call.signal);
   async function get<Found>(
     kind: 'Secret' | 'ExternalSecret',
     [namespace, name]: readonly [string, string],
@@ -86,8 +89,7 @@ export function openOwnCluster(options: ClusterOptions, call: Call): OwnCluster 
     // The bot's table of resources has no Secrets, so that none of its code can ask for one.
     const path = kind === 'Secret' ? `/api/v1/namespaces/${namespace}/secrets/${name}` : pathOf(where);
     const what = `the ${kind} ${namespace}/${name}`;
-    // A login in the browser can take longer than a request may.
-    await untilAborted(loadCredentials(connection, 'logging in to the cluster'), call.signal);
+    await logIn();
     try {
       return schema.parse(
         await send({ verb: 'get', where, activity: `reading ${what}`, method: 'GET', path }, call),
@@ -118,6 +120,7 @@ export function openOwnCluster(options: ClusterOptions, call: Call): OwnCluster 
       throw refusal(problem, 'Ask someone who can to run the line.', 'kubernetes-denied');
     },
     async readers({ mount, writes }) {
+      await logIn();
       // A person shouldn't wait long for a list that the write doesn't need.
       const signal = AbortSignal.any([call.signal, AbortSignal.timeout(10_000)]);
       const { items } = await listAll(send, 'ExternalSecret', readExternalSecret, { ...call, signal });

@@ -3,8 +3,10 @@
 import { fetchClusterId } from '../../adapters/clients/vault/connect.ts';
 import { isFromVault } from '../../adapters/clients/vault/errors.ts';
 import { getMetadata, getVersionKeys } from '../../adapters/clients/vault/read.ts';
+import { checkFingerprint } from '../../changes/entry/fingerprint.ts';
+import type { WriteLine } from '../../changes/entry/line.ts';
 import { isKnownError } from '../../core/errors.ts';
-import type { VaultMount, VaultPath } from '../../core/names/names.ts';
+import type { VaultPath } from '../../core/names/names.ts';
 import type { KeyPath, SecretMetadata } from '../../core/ports/vault.ts';
 import { connectTo, kvOf, type LoggedIn } from '../../worker/vault-session.ts';
 import { readVersion } from '../../worker/versions.ts';
@@ -34,17 +36,24 @@ export interface OwnVault extends LoggedIn {
 
 type Server = Pick<OwnVault, 'address' | 'namespace' | 'clusterId' | 'connection'>;
 
+export function isOtherVault(line: WriteLine, server: Server): boolean {
+  const facts = { ...server, createdTime: () => undefined, uid: () => undefined };
+  return checkFingerprint(line, facts).different?.includes('vault') === true;
+}
+
 /** An agent comes first, as in the Vault CLI. Release 0.8.0 ignored it, so a leftover variable must not stop a write. */
-async function findServer({ env, clock, call, warn }: Entry): Promise<Server> {
+async function findServer({ env, clock, call, warn }: Entry, line: WriteLine): Promise<Server> {
   const namespace = readOwnSetting(env, 'NAMESPACE') ?? '';
   const addresses = [readAgentAddress(env), readOwnAddress(env)].filter((each) => each !== undefined);
   for (const address of addresses) {
-    if (address !== addresses[0]) warn('Skipped your Vault Agent, because no Vault identified itself there');
+    if (address !== addresses[0])
+      warn('Skipped your Vault Agent, because the line’s Vault didn’t answer there');
     const route = readOwnRoute(env, address);
     if (route === undefined) continue;
     const connection = connectTo({ ...route, namespace, clock });
     const clusterId = await fetchClusterId(route.address, connection, call.signal);
-    if (clusterId || address === addresses.at(-1)) return { address, namespace, clusterId, connection };
+    const server = { address, namespace, clusterId, connection };
+    if (address === addresses.at(-1) || (clusterId && !isOtherVault(line, server))) return server;
     await connection.transport.close();
   }
   const problem = 'VAULT_ADDR or BAO_ADDR must be an http://, https:// or unix:// URL without a password';
@@ -52,15 +61,15 @@ async function findServer({ env, clock, call, warn }: Entry): Promise<Server> {
 }
 
 /** Sends no token yet. The caller closes `connection.transport`. Throws vault-login and config-invalid. */
-export async function openOwnVault(entry: Entry, mount: VaultMount): Promise<OwnVault> {
+export async function openOwnVault(entry: Entry, line: WriteLine): Promise<OwnVault> {
   const { env, call } = entry;
   const token = readOwnToken(env);
   if (token !== undefined && !/^[\x21-\x7e]+$/.test(token))
     throw refusal('your Vault token isn’t valid', logIn, 'vault-login');
   // A Vault Agent may add a token of its own.
   const headers: LoggedIn['headers'] = token === undefined ? {} : { 'x-vault-token': token };
-  const session = { ...(await findServer(entry)), headers, signal: call.signal };
-  const kv = kvOf(session, mount);
+  const session = { ...(await findServer(entry, line)), headers, signal: call.signal };
+  const kv = kvOf(session, line.mount);
   async function refuses(path: string): Promise<boolean> {
     const info = { activity: 'checking your login', path, capability: 'read', writes: false } as const;
     const response = await kv.send(info, { method: 'GET', path }, call);
@@ -70,12 +79,12 @@ export async function openOwnVault(entry: Entry, mount: VaultMount): Promise<Own
     ...session,
     // A token without the default policy can't look itself up, but sees every mount in which it has a permission.
     isLoggedOut: async () =>
-      (await refuses('auth/token/lookup-self')) && refuses(`sys/internal/ui/mounts/${mount}`),
+      (await refuses('auth/token/lookup-self')) && refuses(`sys/internal/ui/mounts/${line.mount}`),
     metadata: (path) => orUnread<Versions>(getMetadata(kv, path, call), { currentVersion: 0, versions: [] }),
     keys: async (path) =>
       (await orUnread<readonly KeyPath[]>(getVersionKeys(kv, path, 'current', call), [])) ??
       orUnread(
-        readVersion(session, { mount, path }).then((read) => (read ? keysOf(read.data) : [])),
+        readVersion(session, { mount: line.mount, path }).then((read) => (read ? keysOf(read.data) : [])),
         [],
       ),
   };

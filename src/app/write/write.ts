@@ -93,7 +93,7 @@ function openSession(options: WriteOptions): Session {
 
 async function connectAndWrite(session: Session, request: WriteArguments): Promise<number> {
   const { line } = request;
-  const vault = await openOwnVault(session, line.mount);
+  const vault = await openOwnVault(session, line);
   let opened: OwnCluster | undefined;
   const cluster = (): OwnCluster => (opened ??= openOwnCluster(session, session.call));
   try {
@@ -171,21 +171,21 @@ async function getConsent(
 ): Promise<void> {
   const isCopy = line.source !== undefined;
   const doubt = doubts.length === 0 ? undefined : describeUnchecked(doubts);
-  if (isCopy && !session.questions.hasPerson) {
-    // In the right Vault, a copy that replaces nothing can't lose a value, whatever the versions are.
-    const mayReplace = line.isRepair && line.writes.some(({ after }) => after > 0);
-    const needs = doubts
-      .filter((each) => each !== 'versions' || mayReplace)
-      .map((each) => neededAccess[each]);
-    const next = `That needs ${listInProse(needs)}. Or run the line in a terminal, which asks instead.`;
-    if (needs.length > 0) throw refusal(`Chatelaine ${doubt}`, next);
-    if (!yes)
-      throw refusal('there is no terminal to confirm the copy', 'Run the line in a terminal, or add --yes.');
-  }
+  if (isCopy && !session.questions.hasPerson) assertScriptMayCopy(line, yes, doubts);
   if (doubt !== undefined) session.warn(capitalise(doubt));
   // Entering a value confirms its path.
   const hasSilentPath = line.writes.some(({ keys }) => keys.every(({ recipe }) => recipe !== undefined));
   if (isCopy || hasSilentPath || doubt !== undefined) await session.confirm('Continue?');
+}
+
+function assertScriptMayCopy(line: WriteLine, yes: boolean, doubts: readonly Unchecked[]): void {
+  // In the right Vault, a copy that replaces nothing can't lose a value, whatever the versions are.
+  const mayReplace = line.isRepair && line.writes.some(({ after }) => after > 0);
+  const needs = doubts.filter((each) => each !== 'versions' || mayReplace).map((each) => neededAccess[each]);
+  const next = `That needs ${listInProse(needs)}. Or ask for a new line, or run this one in a terminal, which asks instead.`;
+  if (needs.length > 0) throw refusal(`Chatelaine ${describeUnchecked(doubts)}`, next);
+  if (!yes)
+    throw refusal('there is no terminal to confirm the copy', 'Run the line in a terminal, or add --yes.');
 }
 
 async function finish(

@@ -100,9 +100,12 @@ export function rollBackAction(
 }
 
 function noWayBackLines(state: VersionState): readonly Text[] {
-  const { destroysPrevious, dropsWorking, write } = state;
-  if (state.undoRestoresLeak && state.restores === undefined && isValueSuspect(state))
-    return ['The old value has leaked, so set a working one instead of going back.'];
+  const isLeaked = state.undoRestoresLeak && state.restores === undefined && isValueSuspect(state);
+  const advice = isLeaked ? ['The old value has leaked, so set a working one instead of going back.'] : [];
+  return [...advice, ...lostVersionLines(state)];
+}
+
+function lostVersionLines({ destroysPrevious, dropsWorking, write }: VersionState): readonly Text[] {
   if (dropsWorking && !destroysPrevious) return [`Warning: ${describeDroppedVersion(dropsWorking)}.`];
   return destroysPrevious && write.version !== undefined
     ? ['This change can’t be undone, because Vault keeps only one version of this path.']

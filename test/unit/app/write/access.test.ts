@@ -114,6 +114,12 @@ describe('an agent', () => {
     expect(await enter({ VAULT_AGENT_ADDR: missingSocket })).toEqual(ended(0, 'Skipped your Vault Agent'));
   });
 
+  test('is skipped if it belongs to another Vault', async () => {
+    const status = { ...(await (await asRoot('sys/seal-status')).json()), cluster_id: 'another' };
+    const agent = await startAgent([[/seal-status/, 200, JSON.stringify(status)]]);
+    expect(await enter({ VAULT_AGENT_ADDR: agent })).toEqual(ended(0, 'Skipped your Vault Agent'));
+  });
+
   test('of the Vault CLI doesn’t get the token for BAO_ADDR', async () => {
     const env = { VAULT_AGENT_ADDR: await startAgent(), BAO_ADDR: world.vault.url };
     expect(await enter(env)).toEqual(ended(0, world.vault.url));

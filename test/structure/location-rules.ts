@@ -32,7 +32,6 @@ const byReason = {
   showIt: ['commands/secret/status/reads.ts'],
   compareItWithARequest: ['src/changes/checks/key-checks.ts'],
   leaveOutSettings: [
-    'commands/secret/policy/changes.ts',
     'src/changes/issuers/dependents.ts',
     'src/changes/operations/version/plan.ts',
     'src/features/first-values/move-in/leaked-sources.ts',
@@ -46,7 +45,6 @@ const byReason = {
     'src/keys/selection/removed.ts',
   ],
   judgeAValueThatIsEnteredOrWritten: [
-    'src/changes/checks/known-refusals.ts',
     'src/changes/holders/first-start.ts',
     'src/changes/holders/hashes.ts',
     'src/changes/operations/set/issued-values.ts',

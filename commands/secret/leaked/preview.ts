@@ -55,12 +55,10 @@ export function leakPreviewCard(plan: BatchPlan, { before, isFrozen, frozen }: C
     title: free.length > 0 ? `Rotate ${values} in ${scope}?` : `Nothing to rotate automatically in ${scope}`,
     lines: [
       ...list('Revoke these first, because they work until you do:', plan.manual.flatMap(revocationOf)),
-      ...list(
-        'Chatelaine will replace these, restart their apps and delete the old versions:',
-        free.map(describeItem),
-      ),
+      ...list('Chatelaine will replace these and restart their apps:', free.map(describeItem)),
       ...list('These are frozen, so their leak will only be recorded:', held.map(describeItem)),
       ...list(rotations.length === 0 ? 'What you must do:' : 'You must do the rest:', tasks),
+      ...deletionLines(state),
       ...(state.keys === undefined ? [] : ['No other key will be changed or recorded as leaked.']),
       ...(isFrozen ? [frozenLeakAdvice] : []),
       ...assumed,
@@ -73,7 +71,6 @@ export function leakPreviewCard(plan: BatchPlan, { before, isFrozen, frozen }: C
     details: [
       ...openLines(state.left, state),
       ...batchWarnings(plan).filter((each) => !assumed.includes(each)),
-      ...deletionLines(state),
       ...(state.spansClusters
         ? ['Each value will be delivered to every cluster that reads it, in rollout order.']
         : []),
@@ -95,7 +92,7 @@ function notSecretLines({ keys }: BatchPlan['state'], before: string | undefined
 
 function deletionLines({ rotations, manualPaths = [] }: BatchPlan['state']): readonly Text[] {
   return rotations.length + manualPaths.length > 0
-    ? ['Old versions will be deleted once they are no longer in use.']
+    ? ['Old versions will be deleted, except those that may still be needed.']
     : [];
 }
 
@@ -118,6 +115,9 @@ const tasksByCause: Readonly<Record<ManualCause, string>> = {
   external: 'revoke it, and enter a new one',
   shared: 'change it in the other system, then here',
   'location-unknown': 'say where else it is stored',
+  'likely-setting': 'looks like a setting, so say whether it is secret',
+  'likely-issued': 'looks like a vendor’s value, so revoke it there and enter a new one',
+  'password-hash': 'enter a new password’s hash, or the old password may keep working',
   'key-pair': 'create a new key pair',
   protected: 'check that it is safe to replace',
   'encryption-key': 're-encrypt the app’s data with a new key',

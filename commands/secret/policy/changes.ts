@@ -3,7 +3,7 @@
 import { findConfirmableClusters } from '../../../src/changes/delivery/plan/cluster-databases.ts';
 import type { BotCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card, CommandReply } from '../../../src/core/cards/card.ts';
-import { say, suggest } from '../../../src/core/cards/message.ts';
+import { type Message, say, suggest } from '../../../src/core/cards/message.ts';
 import { ChatelaineError } from '../../../src/core/errors.ts';
 import { resolveExpiry } from '../../../src/core/expiry-date.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
@@ -18,9 +18,11 @@ import {
 import { plural, quoteIfWord } from '../../../src/core/text.ts';
 import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import type { KeyAnswer } from '../../../src/keys/answer/answer.ts';
 import { encryptionKeyQuestion } from '../../../src/keys/answer/cards.ts';
 import { answersAt } from '../../../src/keys/answer/read.ts';
-import { locationsPatch, secretKeysAmong } from '../../../src/keys/metadata/locations.ts';
+import { describeKeyReason } from '../../../src/keys/answer/reason.ts';
+import { locationsPatch } from '../../../src/keys/metadata/locations.ts';
 import { parseDays, rotationPolicyPatch } from '../../../src/keys/metadata/rotation-policy.ts';
 import { type SharedDatabases, sharedDatabasesPatch } from '../../../src/keys/metadata/shared-databases.ts';
 import { expiryPatch } from '../../../src/keys/metadata/values/expiry.ts';
@@ -161,19 +163,20 @@ export async function saveRolePolicy(
 }
 
 export async function planInterval(
-  { secretSync, deployer, workloads, databases, call, permissions, actor, view, worker }: CommandContext,
+  context: CommandContext,
   { name, target }: Secret,
   { path, tree, metadata, keys, every, auto }: PathChange,
 ): Promise<MetadataChange> {
   if (every === undefined) return {};
-  if (every !== 'never') {
-    const secrets = secretKeysAmong(metadata, keys);
-    const settings = keys.filter((key) => !secrets.includes(key));
+  const { permissions, actor } = context;
+  const secret = { target: name, path, metadata, tree };
+  if (every !== 'never')
     assertNoRefusal(
-      settings.map((key) => ({ code: 'not-secret', target: name, key })),
+      answersAt(context, secret, keys).map(
+        ({ objections }) => objections.find(({ refusal }) => refusal?.code === 'not-secret')?.refusal,
+      ),
       `scheduling the rotation of ${name}`,
     );
-  }
   if (auto !== true) {
     const isWhole = keys.length === 0 && every !== 'never';
     const covered = isWhole ? findLeaves(tree).names : [];
@@ -183,18 +186,14 @@ export async function planInterval(
   // Scheduled rotations run with the permissions of the user who set the schedule. So the schedule names each key
   // instead of covering the whole path, where it would also apply to keys that someone else adds later.
   const candidates = keys.length === 0 ? findLeaves(tree).names : keys;
-  const found = await findReplaceable(
-    { secretSync, deployer, workloads, databases, call, permissions, actor, view, worker },
-    { target: name, path, metadata, tree },
-    candidates,
-  );
+  const found = await findReplaceable({ ...context, addNote: () => {} }, secret, candidates);
   const names = keysToSchedule(found, keys.length > 0);
   if (names.length === 0 || keys.length > 0)
     assertNoRefusal(
       [...found.protections].map(([key, refusal]) => (names.includes(key) ? undefined : refusal)),
       `scheduling the rotation of ${name}`,
     );
-  if (names.length === 0) throw notAutomaticError(name, candidates, found.lockedOut);
+  if (names.length === 0) throw notAutomaticError(name, found);
   return (newest) => rotationPolicyPatch(newest, names, parseDays(every), { autoBy: actor.id });
 }
 
@@ -235,17 +234,25 @@ export function planExpiry(
   });
 }
 
-function notAutomaticError(
-  target: string,
-  keys: readonly KeyName[],
-  lockedOut: readonly KeyName[],
-): ChatelaineError {
-  const [kept] = lockedOut;
+/** A key is only advised to be marked as Vault-only if it looks like that, and if nobody has said otherwise. */
+function adviceAbout(target: string, answers: readonly KeyAnswer[]): Message {
+  const [first, another] = answers;
+  if (first === undefined || another !== undefined)
+    return say`To see what each key looks like, run ${suggest('secret classify', { target })}.`;
+  const { key, how, reason, suggestion: location } = first;
+  const why = describeKeyReason({ key, ...reason });
+  if (how !== 'ask') return say`${why} For a reminder instead, leave out --auto.`;
+  return location === undefined || reason.kind === 'maybe-own'
+    ? say`${why} To say what it is, run ${suggest('secret classify', { target })}.`
+    : say`${why} If that is right, run ${suggest('secret policy', { target, properties: [key], location })}.`;
+}
+
+function notAutomaticError(target: string, { answers, lockedOut: [kept] }: Replaceable): ChatelaineError {
   const { problem, next } =
     kept === undefined
       ? {
-          problem: `the value of \`${keys.join(', ')}\` might also be stored outside Vault, so it isn’t safe to rotate automatically`,
-          next: say`If it is stored only in Vault, run ${suggest('secret policy', { target, properties: keys, location: 'vault-only' })}.`,
+          problem: `a generated value isn’t known to be safe for \`${answers.map(({ key }) => key).join(', ')}\``,
+          next: adviceAbout(target, answers),
         }
       : {
           problem: `${quoteIfWord(kept)} can’t be rotated automatically, because it is a database password, and the database wouldn’t get the new value`,

@@ -5,9 +5,7 @@ import type { SecretRead } from '../../core/ports/secret-sync.ts';
 import type { UpdateBlocker } from '../../core/reasons/update-blockers.ts';
 import { maySupply } from '../../engine/permissions/visible-secrets.ts';
 import { findObstruction, type KeyAnswer } from '../../keys/answer/answer.ts';
-import { checkNotMarked } from '../../keys/answer/protections.ts';
 import { answersIn, type PathSurroundings } from '../../keys/answer/read.ts';
-import { readLocations } from '../../keys/metadata/locations.ts';
 import type { Refusal, WriteAction } from '../../keys/refusals/refusal.ts';
 import { keysOfEntry } from '../../keys/selection/issuer-entries.ts';
 import { findStructuredKeys, flatTree } from '../../keys/selection/nested.ts';
@@ -48,11 +46,11 @@ export function checkPath(known: KeyInPath): Refusal | undefined {
 }
 
 function checkEnterable(known: KnownKey): Refusal | undefined {
-  const { target, key, metadata, existing, issuers } = known;
-  const location = readLocations(metadata, [key]).get(key);
+  const { target, key, existing, issuers } = known;
+  const marked = answerForKnown(known).objections.find(({ protection }) => protection === 'marked');
   const entry = issuers.find((each) => keysOfEntry(each).includes(key));
   return (
-    (location === 'not-secret' ? undefined : checkNotMarked(known, location)) ??
+    (marked?.how === 'setting' ? undefined : marked?.refusal) ??
     findStructuredKeys({ ...known, tree: flatTree(known.existing) }, [key], 'set').get(key) ??
     (entry?.method === 'apply' && existing.includes(entry.secretKey)
       ? { code: 'managed-by-issuer', target, key, issuer: entry.issuer }

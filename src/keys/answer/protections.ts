@@ -309,7 +309,7 @@ export function originOf(facts: KnownFacts): ValueOrigin | undefined {
 }
 
 /** Refuses a key whose recorded location rules out a generated value, whatever the cluster shows. */
-export function checkNotMarked(
+function checkNotMarked(
   { target, key }: Pick<KnownFacts, 'target' | 'key'>,
   location: StoredLocation | undefined,
 ): Refusal | undefined {

@@ -3,7 +3,7 @@
 import type { KeyName } from '../../../core/names/names.ts';
 import type { AddNote } from '../../../core/request-notes.ts';
 import type { CommandContext } from '../../../interfaces/dispatcher/command.ts';
-import { cautionsOf, type KeyAnswer } from '../../../keys/answer/answer.ts';
+import type { KeyAnswer } from '../../../keys/answer/answer.ts';
 import { answerForNewKey } from '../../../keys/answer/read.ts';
 import { describeKeyReason } from '../../../keys/answer/reason.ts';
 import { noteUnfitFormat } from '../../../keys/answer/unfit-format.ts';
@@ -18,7 +18,7 @@ import { isStoredInVault, type NewSecretRequest } from '../../../workflows/propo
 
 type Request = Pick<NewSecretRequest, 'target' | 'category'> & Parameters<typeof withLocations>[1];
 
-/** Slack asks for a vendor's key or a file after the merge, unless the requester has chosen a format or a location for it. */
+/** Slack asks for a value that can't be random after the merge, unless the requester has chosen its format or location. */
 export function chooseSources(
   { actor, addNote = () => {} }: Pick<CommandContext, 'actor' | 'addNote'>,
   keys: readonly KeyName[],
@@ -29,7 +29,7 @@ export function chooseSources(
   const mayAsk =
     actor.surface === 'slack' && !isDeclared && !hasFormat(options) && isStoredInVault(request.category);
   const answers = keys.map((key) => answerForNewKey(request.target, key));
-  const asked = answers.filter(({ how }) => mayAsk && how === 'enter').map(({ key }) => key);
+  const asked = answers.filter((each) => mayAsk && needsPerson(each)).map(({ key }) => key);
   const generated = answers.filter(({ key }) => !asked.includes(key));
   const cautions = isDeclared ? [] : cautionsAbout(generated, options);
   if (cautions.length > 0) addNote('generated-anyway', ...cautions);
@@ -38,6 +38,11 @@ export function chooseSources(
   const sources = valueSources(generated, { ...options, typed });
   noteUnfitFormats(addNote, generated, sources);
   return withLocations(sources, request);
+}
+
+/** As for first values, except that a login or an unknown key is generated, because its server may be new too. */
+function needsPerson({ how, reason }: KeyAnswer): boolean {
+  return how === 'enter' || how === 'setting' || reason.kind === 'issued';
 }
 
 function noteUnfitFormats(
@@ -57,5 +62,7 @@ export function hasFormat({ kind, length, alphabet }: ValueSourceOptions): boole
 
 /** A key pair or an entered value is no random string. */
 function cautionsAbout(answers: readonly KeyAnswer[], { kind }: ValueSourceOptions): readonly string[] {
-  return valueKinds.some((each) => each === kind) ? answers.flatMap(cautionsOf).map(describeKeyReason) : [];
+  return valueKinds.some((each) => each === kind)
+    ? answers.filter(needsPerson).map(({ key, reason }) => describeKeyReason({ key, ...reason }))
+    : [];
 }

@@ -16,6 +16,7 @@ import type { RequestContext } from '../../../engine/operation.ts';
 import { unsupportedPathLines } from '../../../engine/permissions/unsupported-paths.ts';
 import { isIssuedElsewhere, type KeyAnswer } from '../../../keys/answer/answer.ts';
 import type { ProtectionName } from '../../../keys/answer/protections.ts';
+import { describeKeyReason, type KeyReason } from '../../../keys/answer/reason.ts';
 import type { LeakedObjectName } from '../../../keys/records/leaked-objects.ts';
 import { findLeaves, hasKey } from '../../../keys/selection/nested.ts';
 import { keysNamedByReaders } from '../../../keys/selection/select.ts';
@@ -162,8 +163,8 @@ export function stepForAnswer(
   const isPinned = reads.some((read) => read.path === path && read.version !== undefined);
   const canEnter = (cause === 'shared' || cause === 'external') && whomToAsk === '' && !isPinned;
   const entry = { target, key: name, ...(reads.some((read) => read.path !== path) && { path }) };
-  const next = adviceFor({ ...key, origin }, cause, isLeak) + whomToAsk;
-  const step = { cause, what, next, origin };
+  const next = adviceFor(what, answer, cause, isLeak) + whomToAsk;
+  const step = { cause: withGuess(cause, answer), what, next, origin };
   return isLeak ? { ...step, ...(canEnter && { entry }), ...todoAfterLeak[cause] } : step;
 }
 
@@ -178,6 +179,16 @@ function causeOf(answer: KeyAnswer): ManualCause {
   return answer.objections.flatMap(({ protection }) => causes[protection] ?? [])[0] ?? 'refused';
 }
 
+const guessedCauses: Partial<Record<KeyReason['kind'], ManualCause>> = {
+  setting: 'likely-setting',
+  issued: 'likely-issued',
+  'password-hash': 'password-hash',
+};
+
+function withGuess(cause: ManualCause, { appearance }: KeyAnswer): ManualCause {
+  return (cause === 'location-unknown' && guessedCauses[appearance.kind]) || cause;
+}
+
 /** A new value doesn't invalidate a leaked one, so the revocation comes first. Only the table's link comes with a page. */
 function describeIssuer({ issuer, page, url }: ValueOrigin, isLeak: boolean): string {
   if (issuer === undefined)
@@ -186,26 +197,21 @@ function describeIssuer({ issuer, page, url }: ValueOrigin, isLeak: boolean): st
   return isLeak ? `Revoke it at ${issuer} now${where}.` : `${issuer} issued this value${where}.`;
 }
 
-function adviceFor(
-  {
-    what,
-    target,
-    name,
-    origin = {},
-  }: Pick<PlannedManualStep, 'what' | 'origin'> & { readonly target: string; readonly name: KeyName },
-  cause: ManualCause,
-  isLeak: boolean,
-): string {
-  switch (cause) {
-    case 'shared':
-      return `Another system also stores this value. Change it there first, then run ${commandExample('secret set', { target, properties: [name] })}.`;
-    case 'external':
-      return `${describeIssuer(origin, isLeak)} Get a new one from them, then run ${commandExample('secret set', { target, properties: [name] })}.`;
-    case 'key-pair':
-      return `${what} is part of a key pair. Create a new pair under another name, then update everything that uses either key.`;
-    default:
-      return `Another system or stored data might depend on this value. Run ${commandExample('secret rotate', { target, properties: [name] })}, which asks you first.${isLeak ? ' If a third party issued it, revoke it there first.' : ''}`;
-  }
+function adviceFor(what: string, answer: KeyAnswer, cause: ManualCause, isLeak: boolean): string {
+  const { target, key, appearance, origin = {} } = answer;
+  const named = { target, properties: [key] };
+  if (cause === 'shared')
+    return `Another system also stores this value. Change it there first, then run ${commandExample('secret set', named)}.`;
+  if (cause === 'external')
+    return `${describeIssuer(origin, isLeak)} Get a new one from them, then run ${commandExample('secret set', named)}.`;
+  if (cause === 'key-pair')
+    return `${what} is part of a key pair. Create a new pair under another name, then update everything that uses either key.`;
+  const guess =
+    appearance.kind === 'unknown'
+      ? 'Another system or stored data might depend on this value.'
+      : describeKeyReason({ key, ...appearance });
+  const mayNeedRevoking = isLeak && appearance.kind !== 'setting';
+  return `${guess} Run ${commandExample('secret rotate', named)}, which asks you first.${mayNeedRevoking ? ' If a third party issued it, revoke it there first.' : ''}`;
 }
 
 /** Returns advice on whom to ask if the actor lacks permission for the manual step, or else an empty string. */

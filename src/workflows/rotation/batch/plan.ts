@@ -342,7 +342,10 @@ async function planPath(
           const protection = found.protections.get(name);
           if (protection !== undefined && !(answer.how === 'enter' && isIssuedElsewhere(answer)))
             return {
-              cause: protection.code === 'encryption-key' ? protection.code : 'protected',
+              cause:
+                protection.code === 'encryption-key' || protection.code === 'password-hash'
+                  ? protection.code
+                  : 'protected',
               what,
               next: explainFailure(context, new RefusalError(protection, `rotating ${target}`)),
             };

@@ -11,6 +11,7 @@ import type { FreezeScope } from '../../../engine/permissions/freeze-scope.ts';
 import { maySupplyKey, namesKey } from '../../../engine/permissions/unsupported-paths.ts';
 import { maySupply } from '../../../engine/permissions/visible-secrets.ts';
 import { existingKeys } from '../../../keys/selection/existing.ts';
+import { isHashOf } from '../../../keys/selection/hash-names.ts';
 import { issuerEntriesAt, keysOfEntry, type WorkerPort } from '../../../keys/selection/issuer-entries.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { type MountSelection, selectInMount } from '../batch/mount-selection.ts';
@@ -71,7 +72,10 @@ async function findInScope(
   return names.filter((name) => all.some(({ found }) => found.includes(name)));
 }
 
-/** The keys among `existing` that the names stand for. An object has all its keys, and a credential both its parts. */
+/**
+ * The keys among `existing` that the names stand for. An object has all its keys, and a credential both its parts.
+ * A password includes its hash, because an app accepts the leaked password for as long as it has that hash.
+ */
 export function resolveLeakedKeys(
   ports: WorkerPort,
   path: VaultPath,
@@ -80,7 +84,9 @@ export function resolveLeakedKeys(
 ): readonly KeyName[] {
   const named = existing.filter((key) => names.some((name) => key === name || key.startsWith(`${name}.`)));
   const parts = named.length === 0 ? [] : issuerEntriesAt(ports, path, named).flatMap(keysOfEntry);
-  return existing.filter((key) => named.includes(key) || parts.includes(key));
+  return existing.filter(
+    (key) => parts.includes(key) || named.some((name) => key === name || isHashOf(key, name)),
+  );
 }
 
 export interface KeySelection extends MountSelection {

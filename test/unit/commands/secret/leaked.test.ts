@@ -40,7 +40,7 @@ describe('secret leaked', () => {
       "· Rotate 1 value in “home” and media/jellyfin?
         Revoke these first, because they work until you do:
         • smtp-password in home/paperless: revoke it at your mail provider now
-        Chatelaine will replace these, restart their apps and delete the old versions:
+        Chatelaine will replace these and restart their apps:
         • api-key in media/jellyfin
         You must do the rest:
         • smtp-password in home/paperless: enter a new value
@@ -48,16 +48,16 @@ describe('secret leaked', () => {
         • “token” in home/sonarr: say where else it is stored
         • db-password in home/paperless: change it in the other system, then here
         • home/search: handle it directly in Vault
+        Old versions will be deleted, except those that may still be needed.
         Needs manual action:
         • db-password in home/paperless: Another system also stores this value. Change it there first, then run /secret set home/paperless db-password.
-        • secret-key in home/paperless: Another system or stored data might depend on this value. Run /secret rotate home/paperless secret-key, which asks you first. If a third party issued it, revoke it there first.
+        • secret-key in home/paperless: secret-key looks like a value that only Paperless-ngx uses, so a restart should be enough. Run /secret rotate home/paperless secret-key, which asks you first. If a third party issued it, revoke it there first.
         • smtp-password in home/paperless: Revoke it at your mail provider now. Get a new one from them, then run /secret set home/paperless smtp-password.
         • “token” in home/sonarr: Another system or stored data might depend on this value. Run /secret rotate home/sonarr token, which asks you first. If a third party issued it, revoke it there first.
         • home/search uses dataFrom.find, so Chatelaine can’t tell which paths it reads. Check those paths in Vault.
         It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.
         Never rotate a value that the app uses to encrypt data, or that it only reads during setup. The app’s data could become unreadable.
         Chatelaine doesn’t know the current format of api-key in media/jellyfin, so it will generate: password, 32 characters, alphanumeric (190 bits). If an app needs another format, rotate its key separately with --kind.
-        Old versions will be deleted once they are no longer in use.
         Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses. An old value was only tested if its key has a login check or an issuer. Sessions and tokens that were made with it may still work.
         Rotate 1 value: /secret leaked home media/jellyfin --confirm --reason "\\"a lost laptop\\"" --plan ID
         Mark unconfirmed values as Vault-only: /secret leaked home media/jellyfin --location vault-only --reason "\\"a lost laptop\\""
@@ -75,6 +75,29 @@ describe('secret leaked', () => {
         '“token” in media/sonarr: The database only reads token during its initial setup, so it would ignore a new value. Change it in the database first',
       );
     }
+  });
+
+  test('keeps the leak of a password open for its hash, until the report is withdrawn', async () => {
+    const harness = withWorkloads(openHarness(), 'shop/panel');
+    const keys = ['ADMIN_PASSWORD', 'ADMIN_PASSWORD_HASH', 'GUEST_PASSWORD_HASH'];
+    const values = Object.fromEntries(keys.map((key) => [key, canary]));
+    harness.vault.put('shop/panel', values, { 'chatelaine-locations': 'ADMIN_PASSWORD=vault-only' }, 1);
+    harness.cluster.add(
+      externalSecret(
+        'shop/panel',
+        keys.map((key) => `shop/panel#${key}`),
+      ),
+    );
+    const todo = async () => wordsOf(await harness.ask('secret todo shop'));
+
+    const card = await harness.ask('secret leaked shop/panel ADMIN_PASSWORD --confirm');
+    expect(card.state).toBe('warning');
+    expect(wordsOf(card)).toContain('ADMIN_PASSWORD_HASH');
+    expect(await todo()).toContain('ADMIN_PASSWORD_HASH');
+    expect(await todo()).not.toContain('GUEST');
+
+    await harness.ask('secret leaked shop/panel ADMIN_PASSWORD --withdraw --confirm');
+    expect(await todo()).not.toContain('ADMIN_PASSWORD_HASH');
   });
 
   test('says that old dynamic credentials stay valid', async () => {

@@ -1,8 +1,9 @@
 /** No two commands disagree about a key. The secrets have the shapes that are common in public GitOps repositories. */
 
 import { describe, expect, test } from 'vitest';
+import { chooseSources } from '../../../../src/features/pull-requests/new-command/sources.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
-import { admin, canary, openHarness } from '../../../support/harness.ts';
+import { admin, canary, openHarness, shownText } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 import { app, openNewApp } from '../../features/first-values/new-app.ts';
 
@@ -29,6 +30,7 @@ const secrets = [
   ['example/notebook', 'GITHUB_WEBHOOK_TOKEN CLIENT_ID PRIVATE_KEY'],
   ['example/notebook', 'SIGNING_PRIVATE_KEY SIGNING_PUBLIC_KEY'],
   ['example/notebook', 'admin_password admin_password_hash'],
+  ['example/notebook', 'TIMEZONE COURIER_API_TOKEN SMTP_PASSWORD SMTP_HOST'],
   ['twentycrm/twenty', 'APP_SECRET'],
   ['gitroomhq/postiz-app', 'JWT_SECRET'],
   ['fireflyiii/core', 'APP_KEY CRON_API_TOKEN'],
@@ -118,6 +120,25 @@ describe.each(secrets)('%s', (image, names) => {
     expect(isOperated, 'classify').toBe(key === operated);
     expect(/revoke it at (.+) now/.exec(await leaked())?.[1], 'leaked').toBe(vendor);
     if (vendor !== undefined) expect(await read(`secret rotate ${app} ${key}`), 'rotate').toContain(vendor);
+
+    // Nobody has answered yet, so each command has only the guess.
+    const asked = await read(`secret rotate ${app} ${key} --dry-run`);
+    const guess = /looks like (?:a setting|a value from|a login|a password hash)/.exec(asked)?.[0];
+    const advice = await read(`secret policy ${app} ${key} --every 9d --auto --dry-run`);
+    const preview = shownText(await harness.ask(`secret leaked ${app} --key ${key}`));
+    if (ending !== 'generated') expect.soft(advice, 'policy offers').not.toContain('--location vault-only');
+    // A name that may be an encryption key's is refused as one first.
+    if (guess !== undefined && key !== 'PRIVATE_KEY') {
+      expect.soft(advice, 'policy says').toContain(guess);
+      expect.soft(preview, 'leaked says').toContain(guess);
+    }
+    if (guess?.endsWith('setting')) expect.soft(preview, 'leaked says').not.toContain('revoke');
+    if (guess !== undefined && !guess.endsWith('login')) {
+      expect.soft(preview, 'leaked offers').not.toContain('Vault-only');
+      const request = { target: app, category: 'application' };
+      const [source] = chooseSources({ actor: { surface: 'slack' } }, [key], { kind: 'password' }, request);
+      expect.soft(source.by, 'new').toBe('person');
+    }
 
     expect(await open(image, keys, key).follow(`secret todo ${app}`), 'todo').toBe(ending);
     expect(await follow(`secret rotate ${app} ${key}`), 'rotate').toBe(ending);

@@ -16,6 +16,7 @@ import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts'
 import { keyArguments, secretTarget } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { externalSecretFacts, uncheckedSources } from '../../../src/interfaces/dispatcher/facts/queries.ts';
+import { groupKeysByPath } from '../../../src/keys/selection/choose-path.ts';
 import { linesAboutKeys } from '../../../src/keys/selection/unsupported-paths.ts';
 import { visibilityOf } from '../status/cards.ts';
 import { startupLines, usesCard, type VisibleUsage, visibleUsage } from './cards.ts';
@@ -42,8 +43,8 @@ export const uses = defineCommand({
   async handler(context, { target, properties: keys }) {
     const secret = context.secrets.find(target, 'read', keys);
     const changes = await Promise.all(
-      secret.paths.map(async (path) => {
-        const found = await findRecipients(context, path, keys);
+      (await groupKeysByPath(context, secret, keys)).map(async ([path, own]) => {
+        const found = await findRecipients(context, path, own);
         const change = { readers: found.recipients.readers, path, keys: found.keys };
         return { ...found, path, databases: await findDatabaseUsage(context, change, context.call) };
       }),

@@ -1,6 +1,7 @@
 /** Chooses the path that a command changes when an ExternalSecret reads several. */
 
 import type { Call } from '../../core/async/call.ts';
+import { isRecoverable } from '../../core/async/interruption.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { Actor, KeyName, VaultPath } from '../../core/names/names.ts';
@@ -79,6 +80,26 @@ async function locate(
   if (unknown.length > 0 && !isDecided(chosen, choices)) throw noSuchKey(context, secret, request, unknown);
   if (choices.length === 0) throw differentPaths(secret, keys, sources, mount);
   return pick(secret, chosen, { keys, choices, keysByPath }, mount);
+}
+
+/** For a command that only reads. It refuses nothing: if in doubt, a key is listed for every path that may supply it. */
+export async function groupKeysByPath(
+  context: PathContext,
+  { paths, namedPath, target }: Secret,
+  keys: readonly KeyName[],
+): Promise<readonly (readonly [VaultPath, readonly KeyName[]])[]> {
+  if (paths.length < 2 || keys.length === 0) return paths.map((path) => [path, keys]);
+  const keysByPath = await readKeys(context, paths).catch((error: unknown): KeysByPath => {
+    if (!isRecoverable(error, context.call)) throw error;
+    return new Map();
+  });
+  const supplies = (path: VaultPath, key: KeyName): boolean => {
+    const sources = sourcesOf(target, key, keysByPath);
+    return sources.length === 0 || sources.includes(path) || path === namedPath;
+  };
+  return paths
+    .map((path) => [path, keys.filter((key) => supplies(path, key))] as const)
+    .filter(([, own]) => own.length > 0);
 }
 
 function isDecided(chosen: VaultPath | undefined, choices: readonly VaultPath[]): boolean {

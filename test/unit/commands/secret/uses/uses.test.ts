@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { KeyName } from '../../../../../src/core/names/names.ts';
-import { workload } from '../../../../support/fake-cluster.ts';
+import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
 import { mediaPerson, openHarness, shownText } from '../../../../support/harness.ts';
 import { expectUntouched } from '../../../../support/read-card.ts';
 
@@ -59,4 +59,22 @@ describe('secret uses', () => {
       "
     `);
   });
+});
+
+test.each([
+  ['session', [{ path: 'home/notes', keys: ['session'] }]],
+  [
+    'session admin',
+    [
+      { path: 'home/database', keys: ['admin'] },
+      { path: 'home/notes', keys: ['session'] },
+    ],
+  ],
+])('shows each key only at the extracted path that supplies it: %s', async (keys, paths) => {
+  const harness = openHarness();
+  harness.vault.put('home/database', { admin: 'one' }, {});
+  harness.vault.put('home/notes', { session: 'two' }, {});
+  harness.cluster.add(externalSecret('home/notes', ['home/database', 'home/notes']));
+  const { facts } = await harness.run(harness.read(`secret uses home/notes ${keys}`));
+  expect(facts?.().paths).toMatchObject(paths);
 });

@@ -6,7 +6,7 @@ import { creationStep, originLinks, revocationStep } from '../../core/products/r
 import { listKeys } from '../../core/text.ts';
 import { isStricter, type Location, locationLabels } from '../metadata/locations.ts';
 import { describeRecipe, type Recipe } from '../values/generate.ts';
-import type { KeyAnswer } from './answer.ts';
+import { cautionsOf, type KeyAnswer } from './answer.ts';
 import { choiceLabels, choicesAfter, type GuessChoice, likelyChoice, locationOfChoice } from './choices.ts';
 import { describeKeyReason, type KeyReason } from './reason.ts';
 import { locationWarnings, unknownFormatWarning } from './warnings.ts';
@@ -109,17 +109,15 @@ export function locationQuestion(named: NamedKeys, asked: readonly AskedKey[], r
   const choices = choicesAfter(guess).map((choice, index) =>
     withLabel(choice, commands[choice], index + Number(isSetting)),
   );
-  const formats = formatLines(asked);
-  const mayGenerate = suggestion === 'vault-only';
+  const reasons = sentencesAbout([...new Set([...suggested, ...asked])]);
   return {
     state: 'info',
     title: `Before rotating ${listKeys(all.properties)} in ${named.target}: which of these is true?`,
     lines: [
-      ...sentencesAbout([...new Set([...suggested, ...asked])]),
-      'If you choose “any new value works”, the rotation goes ahead. If you aren’t sure, check the app’s documentation first.',
-      ...(mayGenerate ? formats : []),
+      ...new Set([...reasons, ...asked.flatMap(cautionsOf).map(describeKeyReason)]),
+      'If you choose “any new value works”, the rotation goes ahead.',
     ],
-    details: [saved, ...locationWarnings, ...(mayGenerate ? [] : formats)],
+    details: [saved, ...locationWarnings, ...formatLines(asked)],
     actions: [
       ...(isSetting
         ? [{ ...markAction(naming(named, suggested), suggestion), style: 'primary' as const }]

@@ -1,26 +1,14 @@
 /** Puts each refusal into words. */
 
 import { capitalise } from '../../core/cards/card.ts';
-import {
-  commandExample,
-  type Message,
-  say,
-  storedCommand,
-  suggest,
-  type Wording,
-} from '../../core/cards/message.ts';
+import { commandExample, type Message, say, storedCommand, suggest } from '../../core/cards/message.ts';
 import { requiredCli, shell } from '../../core/cards/shell-command.ts';
 import type { ErrorDetails } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { activeUserField, describeGenerated } from '../../core/ports/secret-sync.ts';
 import { describeMaxVersions } from '../../core/ports/vault.ts';
 import { reconcilerOf } from '../../core/ports/workloads.ts';
-import {
-  creationStep,
-  originLinks,
-  revocationStep,
-  type ValueOrigin,
-} from '../../core/products/replacement.ts';
+import { creationStep, originLinks, revocationStep } from '../../core/products/replacement.ts';
 import { describeReason, type Reason } from '../../core/reasons/reason.ts';
 import { describeSkipCause } from '../../core/reasons/skips.ts';
 import { describeBlocker, describeBlockerFix } from '../../core/reasons/update-blockers.ts';
@@ -208,20 +196,13 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: `you specified \`--location ${given}\`, but the recorded location of \`${key}\` is \`${stored}\``,
     next: say`To correct the record, run ${suggest('secret policy', { target, properties: [key], location: given })}. If the record is right, omit \`--location\`.`,
   }),
-  'stored-elsewhere': ({ target, key }) =>
-    notAutomatic(
-      { target, key },
-      'Another system, such as a database, also stores this value. Changing it only in Vault would lock the app out.',
-      say`Change it in the other system first, then enter the new value: ${suggest('secret set', { target, properties: [key] })}.`,
-    ),
-  'issued-elsewhere': ({ target, key, origin, isUnconfirmed }) =>
-    origin
-      ? withSteps({ target, key }, origin, isUnconfirmed)
-      : notAutomatic(
-          { target, key },
-          'It was issued by a third party, which would not accept a generated value.',
-          say`Get a new value from the vendor, then enter it: ${suggest('secret set', { target, properties: [key] })}.`,
-        ),
+  'stored-elsewhere': ({ target, key }) => ({
+    problem: `\`${key}\` can’t be rotated automatically`,
+    state:
+      'Another system, such as a database, also stores this value. Changing it only in Vault would lock the app out. Nothing was changed.',
+    next: say`Change it in the other system first, then enter the new value: ${suggest('secret set', { target, properties: [key] })}.`,
+  }),
+  'issued-elsewhere': describeIssued,
   'managed-by-issuer': ({ target, key, issuer }) => ({
     problem: `\`${key}\` has to be changed at its issuer, ${issuer}`,
     state: 'Nothing was changed.',
@@ -465,31 +446,24 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
   }),
 };
 
-function notAutomatic(
-  { target, key }: RefusalParameters['stored-elsewhere'],
-  reason: string,
-  next: Wording,
-): RefusalText {
-  return {
-    problem: `\`${key}\` can’t be rotated automatically`,
-    state: `${reason} Nothing was changed.`,
-    next: say`${next} If you are sure that no other system checks this value, run ${suggest('secret policy', { target, properties: [key], location: 'vault-only' })}, then try again. To have it changed at its server, see whether \`chatelaine init\` finds an issuer for it.`,
-  };
-}
-
-function withSteps(
-  { target, key }: RefusalParameters['stored-elsewhere'],
-  origin: ValueOrigin,
-  isUnconfirmed = false,
-): RefusalText {
+function describeIssued({
+  target,
+  key,
+  origin,
+  isUnconfirmed,
+}: RefusalParameters['issued-elsewhere']): RefusalText {
+  const isGuess = origin !== undefined && isUnconfirmed === true;
   const enter = suggest('secret set', { target, properties: [key] });
   const correct = suggest('secret policy', { target, properties: [key], location: 'vault-only' });
+  const steps = origin
+    ? say`${creationStep(origin)}\n2. Enter it: ${enter}.\n${revocationStep}`
+    : say`Get a new value from the vendor, then enter it: ${enter}.`;
   return {
     problem: `\`${key}\` can’t be rotated automatically`,
-    state: `It ${isUnconfirmed ? 'seems to be' : 'was'} issued by a third party, which would not accept a generated value. Nothing was changed.`,
-    next: say`${creationStep(origin)}\n2. Enter it: ${enter}.\n${revocationStep}\nIf you are sure that no other system checks this value, run ${correct}, then try again.`,
+    state: `It ${isGuess ? 'seems to be' : 'was'} issued by a third party, which would not accept a generated value. Nothing was changed.`,
+    next: say`${steps}\nIf you are sure that no other system checks this value, run ${correct}, then try again.`,
     links: originLinks(origin),
-    ...(isUnconfirmed && { code: 'location-unknown', candidates: [key] }),
+    ...(isGuess && { code: 'location-unknown', candidates: [key] }),
   };
 }
 

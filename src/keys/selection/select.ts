@@ -159,13 +159,15 @@ function noneNamed(
       next: say`To add the first key, run ${suggestNewKey(secret, action, 'NAME')}`,
     };
   }
-  const commands = all
-    .slice(0, 5)
-    .map((name) => suggest(`secret ${action}`, { target: secret.name, properties: [name] }));
+  const command = (name: string) => suggest(`secret ${action}`, { target: secret.name, properties: [name] });
+  const choices =
+    all.length > 5
+      ? `${command('KEY').text} with one of these: ${all.join(', ')}`
+      : joinMessages(all.map(command), ' or ');
   const missing = expected.length === 0 ? '' : ` Vault has no value for ${expected.join(', ')} yet.`;
   return {
     problem: `this secret has ${all.length} keys, and you didn’t specify one`,
-    next: say`To choose a key, run ${joinMessages(commands, ' or ')}.${missing}`,
+    next: say`To choose a key, run ${choices}.${missing}`,
   };
 }
 

@@ -21,6 +21,7 @@ import { answersAt } from '../../keys/answer/read.ts';
 import { RefusalError } from '../../keys/refusals/refusal-error.ts';
 import { readKeyTree } from '../../keys/selection/nested.ts';
 import type { RecipeOptions } from './kinds/definition.ts';
+import { noteClients } from './kinds/kv.ts';
 import { chooseRecipe } from './kinds/kv-recipes.ts';
 
 interface Request {
@@ -74,6 +75,8 @@ async function questionFor(
       : encryptionKeyQuestion({ named: own, answers: suspected, isMarked: false, confirmCommand });
     return { card };
   }
+  // An answer may start the rotation without showing its plan, also for the keys that need no answer.
+  noteClients(context, path, answersAt(context, structure, [...keys, ...unknown]));
   const asked = answers.map((answer) => ({
     ...answer,
     recipe: chooseRecipe(context, structure, answer, recipeOptions),

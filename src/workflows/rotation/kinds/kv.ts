@@ -30,7 +30,7 @@ import { namespaceOf, VaultPath } from '../../../core/names/names.ts';
 import type { MetadataPatch } from '../../../core/ports/vault.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import { singlePath } from '../../../engine/permissions/visible-secrets.ts';
-import { cautionsOf, clearRecipe } from '../../../keys/answer/answer.ts';
+import { cautionsOf, clearRecipe, type KeyAnswer } from '../../../keys/answer/answer.ts';
 import { describeKeyReason } from '../../../keys/answer/reason.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { locationsPatch, readLocations } from '../../../keys/metadata/locations.ts';
@@ -124,6 +124,11 @@ function newLocationsPatch(
     : locationsPatch(metadata, new Map(names.map((name) => [name, location])));
 }
 
+export function noteClients(context: PlanContext, path: VaultPath, answers: readonly KeyAnswer[]): void {
+  for (const { key, isKeptByClients } of answers)
+    if (isKeptByClients) context.addNote?.('stored-by-clients', `${key} at ${context.vault.mount}/${path}`);
+}
+
 /** Finds everything that a rotation will affect, or throws if the rotation is refused. Changes nothing. */
 async function planKvRotation(context: PlanContext, request: RotationRequest): Promise<KvRotationState> {
   const { secret, location, recipeOptions = {} } = request;
@@ -138,8 +143,7 @@ async function planKvRotation(context: PlanContext, request: RotationRequest): P
     metadata,
     readers: context.secretSync.readersOf(path),
   };
-  for (const { key, isKeptByClients } of plan.answers)
-    if (isKeptByClients) context.addNote?.('stored-by-clients', `${key} at ${context.vault.mount}/${path}`);
+  noteClients(context, path, plan.answers);
   const cautions = plan.answers.flatMap(cautionsOf);
   const state: KvRotationState = {
     ...plan.state,

@@ -32,8 +32,8 @@ test.each(['secret rotate media/son*', 'secret leaked media/sonarr', 'secret lea
 test('the user can choose another format before answering, and later rotations keep it', async () => {
   const harness = openHarness();
   const question = await harness.ask('secret rotate media/sonarr --kind hex');
-  expect(wordsOf(question)).toContain('will generate: hex, 64 characters');
-  expect(wordsOf(question)).not.toContain('doesn’t know the current format');
+  expect(shownText(question)).toContain('will generate: hex, 64 characters');
+  expect(shownText(question)).not.toContain('doesn’t know the current format');
   await harness.ask(question.actions![1]!.command);
   expect(harness.vault.secrets.get('media/sonarr')?.versions.at(-1)?.get('token')).toMatch(/^[0-9a-f]{64}$/);
   expect(wordsOf(await harness.ask('secret leaked media/sonarr'))).not.toContain('will generate');

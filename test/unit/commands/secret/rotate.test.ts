@@ -76,7 +76,7 @@ describe('secret rotate', () => {
     [
       'home/paperless db-password',
       'Another system, such as a database, also stores this value. Changing it only in Vault would lock the app out.',
-      '--location vault-only',
+      '/secret set home/paperless db-password',
     ],
     [
       'home/paperless smtp-password',
@@ -128,11 +128,11 @@ describe('secret rotate', () => {
     expect(shownText(asked)).toMatchInlineSnapshot(`
       "· Before rotating “token” in media/sonarr: which of these is true?
         Chatelaine can’t tell what token is, and a new value could break the app if another system or stored data depends on the old one.
-        If you choose “any new value works”, the rotation goes ahead. If you aren’t sure, check the app’s documentation first.
-        Chatelaine doesn’t know the current format of “token”, so it will generate: password, 32 characters, alphanumeric (190 bits). For another format, add flags such as --kind hex --length 64.
+        If you choose “any new value works”, the rotation goes ahead.
         Nothing has changed yet. Your answer will be saved with the secret.
         It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.
         Never rotate a value that the app uses to encrypt data, or that it only reads during setup. The app’s data could become unreadable.
+        Chatelaine doesn’t know the current format of “token”, so it will generate: password, 32 characters, alphanumeric (190 bits). For another format, add flags such as --kind hex --length 64.
         It comes from elsewhere: /secret policy media/sonarr token --location external
         Any new value works, even with old data: /secret rotate media/sonarr token --location vault-only
         It protects stored data: /secret policy media/sonarr token --location encryption-key

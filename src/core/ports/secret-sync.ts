@@ -189,6 +189,8 @@ export interface SyncedSecret extends ObjectName {
     readonly to: string;
     /** Set if the Secret gets something that is computed from the value, such as its hash. */
     readonly isDerived?: true;
+    /** Set if the template puts other text around it. */
+    readonly isEmbedded?: true;
   }[];
   /** The values on whose format its template depends. Absent if there are none. */
   readonly templateUses?: readonly TemplateUse[];

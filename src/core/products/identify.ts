@@ -25,6 +25,8 @@ import { looksLikeEncryptionKey } from './refused-names.ts';
 export interface KeyClues {
   /** The key's name in Vault, followed by those in Secrets and in pods. */
   readonly names: readonly string[];
+  /** Those of `names` that have other text around the value, such as `config.yaml`. They don't make it a file. */
+  readonly enclosingNames?: readonly string[];
   readonly path?: string;
   /** The images and the names of the workloads that get the value. */
   readonly images?: readonly string[];
@@ -62,7 +64,9 @@ function chooseIdentity(around: Surroundings): KeyIdentity | undefined {
   const [key = ''] = words;
   const named = words.flatMap((name) => {
     const identity = identifyName(name, around);
-    return identity === undefined ? [] : { name, identity };
+    const isEnclosing =
+      name !== key && around.enclosingNames.includes(name) && !isReplaceablePrivateKey(name);
+    return identity === undefined || (identity.kind === 'file' && isEnclosing) ? [] : { name, identity };
   });
   if (isSetting(key, named, around)) return { kind: 'setting' };
   const all = [...preferServer(named, around), ...identifyInPath(key, around)]
@@ -132,6 +136,7 @@ function guessServer(named: readonly Named[], { apps, running }: Surroundings): 
 
 function surroundingsOf({
   names,
+  enclosingNames = [],
   path = '',
   images = [],
   apps = [],
@@ -139,6 +144,7 @@ function surroundingsOf({
 }: KeyClues): Surroundings {
   return {
     names: [...new Set(names.map(upperSnakeCase))],
+    enclosingNames: enclosingNames.map(upperSnakeCase),
     path,
     images,
     apps,

@@ -10,10 +10,12 @@ export function isBesideItsHash({ key, otherKeys = [] }: KnownFacts): boolean {
 
 /** A vendor issues an app's private key together with its ID, as GitHub does. */
 export function isBesideAppId({ key, otherKeys = [] }: KnownFacts): boolean {
-  const stemOf = (name: string, ending: RegExp) => ending.exec(upperSnakeCase(name))?.[1];
-  const stem = stemOf(key, /^(.*?)(?:APP_)?PRIVATE_?KEY(?:_PEM)?$/);
+  const stemOf = (name: string, ending: RegExp) => ending.exec(upperSnakeCase(name).replaceAll('_', ''))?.[1];
+  const stem = stemOf(key, /^(.*?)(?:APP)?PRIVATEKEY(?:PEM|BASE64)?$/);
   return (
     stem !== undefined &&
-    otherKeys.some((other) => stemOf(other, /^(.*?)(?:APP_)?(?:APP|CLIENT|INSTALLATION)_?ID$/) === stem)
+    otherKeys.some(
+      (other) => stemOf(other, /^(.*?)(?:APP)?(?:APP|APPLICATION|CLIENT|INSTALLATION)ID$/) === stem,
+    )
   );
 }

@@ -266,7 +266,8 @@ export function appearanceOf(facts: KnownFacts): KeyReason {
   const { identity } = facts;
   const [kind, app] = identity ? [identity.kind, identity.product?.name] : ['unknown' as const];
   if (kind === 'data') return { kind, app };
-  if (kind !== 'file' && mayProtectData(facts)) return { kind: 'data' };
+  const isReplaceable = kind === 'issued' ? isBesideAppId(facts) : kind === 'file';
+  if (!isReplaceable && mayProtectData(facts)) return { kind: 'data' };
   if (kind === 'issued') return { kind, app };
   const named = kindByNames(facts);
   return named === undefined ? { kind, app } : { kind: named };

@@ -23,6 +23,8 @@ export interface KeyInUse {
   readonly namesOfValue: readonly string[];
   /** The keys of Secrets that a template computes from the value. */
   readonly derivedNames: readonly string[];
+  /** The keys of Secrets, and the variables, that have other text around the value. */
+  readonly enclosingNames: readonly string[];
   readonly isHash: boolean;
   /** The variables that get the value in pods, if their names say what it is. */
   readonly variables: readonly string[];
@@ -47,6 +49,8 @@ export function findNamesInUse(
     ports.workloads.workloadsUsing(namespace, targetSecret),
   );
   const inPods = workloads.flatMap(({ knownVariables = [] }) => knownVariables);
+  const variablesFor = (names: readonly string[]): readonly string[] =>
+    inPods.flatMap((each) => (names.includes(each.key) ? each.name : []));
   const otherKeys = [...new Set(reads.flatMap(({ property }) => property ?? []))];
   const isForArgo = readers.some(({ targetSecret }) => targetSecret === 'argocd-secret');
   // A working ExternalSecret is left out, because its other names could refuse a rotation that a release ran.
@@ -61,17 +65,20 @@ export function findNamesInUse(
     const inputs = [key, innermost, ...secretKeys, ...prefixes.map((prefix) => prefix + key)];
     const renamed = renames.filter(({ from }) => inputs.includes(from));
     const inSecrets = [...secretKeys, ...renamed.map(({ to }) => to)];
-    const isDerived = (name: string): boolean => {
+    const isAlways = (form: 'isDerived' | 'isEmbedded') => (name: string) => {
       const sources = renamed.filter(({ to }) => to === name);
-      return sources.length > 0 && sources.every((each) => each.isDerived);
+      return sources.length > 0 && sources.every((each) => each[form]);
     };
+    const isDerived = isAlways('isDerived');
+    const enclosing = inSecrets.filter(isAlways('isEmbedded'));
     const names = [key, innermost, ...inSecrets];
     const namesOfValue = [key, innermost, ...inSecrets.filter((name) => !isDerived(name))];
     const isArgoHash = isForArgo && names.some((name) => argoPassword.test(name) && !isDerived(name));
     return {
       key,
       names,
-      variables: inPods.flatMap((each) => (names.includes(each.key) ? each.name : [])),
+      variables: variablesFor(names),
+      enclosingNames: [...enclosing, ...variablesFor(enclosing)],
       namesOfValue,
       derivedNames: inSecrets.filter(isDerived),
       isHash: isArgoHash || namesOfValue.some(looksLikePasswordHash),

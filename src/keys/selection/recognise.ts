@@ -27,12 +27,12 @@ export function recogniseKeys(
 ): ReadonlyMap<KeyName, RecognisedKey> {
   return new Map(
     findNamesInUse(ports, path, keys).map((use) => {
-      const { key, names, namesOfValue, variables, otherKeys, workloads } = use;
+      const { key, names, namesOfValue, enclosingNames, variables, otherKeys, workloads } = use;
       const images = workloads.flatMap((workload) => workload.images ?? []);
       const inPods = workloads.flatMap((workload) => workload.encryptionKeys ?? []);
       const own = [...namesOfValue, ...variables];
       const apps = workloads.map(({ name }) => name);
-      const identity = identifyKey({ names: own, path, otherKeys, images, apps });
+      const identity = identifyKey({ names: own, enclosingNames, path, otherKeys, images, apps });
       const recognised = {
         names: own,
         identity,

@@ -21,7 +21,9 @@ export function namesRenamedIn(
       if (name === undefined || Math.max(name.length, key.length) > maxNameLength) return [];
       const isDerived = !insertsValue(action, name);
       if (name === key && !isDerived) return [];
-      return { from: intern(copyOf(name)), to: intern(key), ...(isDerived && { isDerived }) };
+      const isEmbedded = !/^\{\{.*\}\}$/s.test(text.trim());
+      const form = { ...(isDerived && { isDerived }), ...(isEmbedded && { isEmbedded }) };
+      return { from: intern(copyOf(name)), to: intern(key), ...form };
     });
 }
 

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { namesRenamedIn } from '../../../../src/adapters/external-secrets/template/renames.ts';
 import { findCopies } from '../../../../src/changes/checks/same-login.ts';
 import { KeyName } from '../../../../src/core/names/names.ts';
-import { answerForNewKey } from '../../../../src/keys/answer/read.ts';
+import { answerForNewKey, answersIn } from '../../../../src/keys/answer/read.ts';
 import { valueSources, withLocations } from '../../../../src/keys/values/sources.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { admin, canary, openHarness, shell } from '../../../support/harness.ts';
@@ -135,4 +136,64 @@ test.each([
     permissions: { allows: () => maySee },
   };
   expect(findCopies(context, 'cache', ['password'])).toEqual([expected]);
+});
+
+test.each([
+  ['config.yaml', 'secret: {{ .SESSION_SECRET }}', 'own'],
+  ['config.yaml', '{{ .SESSION_SECRET }}\n', 'file'],
+  ['PRIVATE_KEY', 'BEGIN {{ .SESSION_SECRET }} END', 'private-key'],
+  ['APP_KEY', 'base64:{{ .SESSION_SECRET }}', 'data'],
+])('the template %s: %j gives its value the kind %s', (name, text, kind) => {
+  const renamedInTemplate = namesRenamedIn({ data: { [name]: text }, templateFrom: [] });
+  const readers = [externalSecret(app, [app], { renamedInTemplate })];
+  const [answer] = answersIn(
+    { readers, workloads: { workloadsUsing: () => [] }, issuers: [], loginChecks: [] },
+    { target: app, path: app, metadata: { custom: {}, versions: [] }, tree: new Map() },
+    ['SESSION_SECRET'],
+  );
+  expect(answer?.appearance.kind).toBe(kind);
+});
+
+test.each(['gitea', 'forgejo'])('the LFS secret of %s is 32 bytes in URL-safe base64', (name) => {
+  const key = KeyName.parse(`${name.toUpperCase()}__server__LFS_JWT_SECRET`);
+  expect(answerForNewKey(`home/${name}`, key).format).toMatchObject({ kind: 'base64url', length: 43 });
+});
+
+function openWithKeys(name: string, keys: readonly string[]) {
+  const harness = openHarness();
+  harness.vault.put(name, Object.fromEntries(keys.map((key) => [key, canary])), {});
+  harness.cluster.add(externalSecret(name, [name]));
+  harness.cluster.run(workload(name));
+  return harness;
+}
+
+test.each([
+  ['privateKey', 'appId', 'external'],
+  ['private-key', 'applicationID', 'external'],
+  ['privateKey', 'host', 'encryption-key'],
+  ['backupPrivateKey', 'backupAppId', 'encryption-key'],
+])('the first answer for %s beside %s at a GitHub path is %s', async (key, other, location) => {
+  const card = await openWithKeys('home/github-sync', [key, other]).ask(
+    `secret rotate home/github-sync ${key}`,
+  );
+  expect(card.actions?.[0]?.command.args['location']).toBe(location);
+});
+
+test('the question before a first rotation says that clients need the new key', async () => {
+  const card = await openWithKeys('home/sonarr', ['SONARR__AUTH__APIKEY']).ask('secret rotate home/sonarr');
+  expect(card.title).toContain('Before rotating');
+  expect(wordsOf(card)).toContain('in their own settings need the new one');
+});
+
+test('a question about many keys has the caution of the last one too', async () => {
+  const keys = [...'ABCDE'].map((each) => `${each}_DB_PASSWORD`).concat('DATABASE_URL');
+  const card = await openWithKeys(app, keys).ask(`secret rotate ${app} ${keys.join(' ')}`);
+  expect(wordsOf(card)).toContain('DATABASE_URL looks like a file');
+});
+
+test('a rotation without a key names every key, and has no identical buttons', async () => {
+  const keys = [...'ABCDEFGH'].map((each) => `KEY_${each}`);
+  const card = await openWithKeys(app, keys).ask(`secret rotate ${app}`);
+  expect(wordsOf(card)).toContain(keys.join(', '));
+  expect((card.actions ?? []).map(({ label }) => label)).not.toContain('Rotate');
 });

@@ -5,6 +5,12 @@ import { protectingTokens, secretKeyOf } from './rows.ts';
 
 const forgeKeys = { data: 'SECRET_KEY', own: 'INTERNAL_TOKEN SECURITY_INTERNAL_TOKEN' };
 
+const forgeJwt = {
+  names: 'OAUTH2_JWT_SECRET LFS_JWT_SECRET SERVER_LFS_JWT_SECRET',
+  kind: 'base64url',
+  length: 43,
+} as const;
+
 const forgeTokens = { page: 'Settings → Applications, or for a runner Settings → Actions → Runners' };
 
 const forgeAdmin = adminLogin(
@@ -22,6 +28,7 @@ export const development: readonly Product[] = [
       served: 'METRICS_TOKEN',
       sources: ['go-gitea/gitea:routers/private/internal.go', 'go-gitea/gitea:routers/web/metrics.go'],
     },
+    formats: [{ ...forgeJwt, source: 'go-gitea/gitea:modules/generate/generate.go' }],
     tokens: forgeTokens,
     refused: secretKeyOf(/gitea/),
     adminPassword: /^GITEA_ADMIN_PASSWORD$/,
@@ -31,14 +38,7 @@ export const development: readonly Product[] = [
     name: 'Forgejo',
     image: /(?:^|\/)forgejo$/,
     keys: { ...forgeKeys, sources: ['codeberg.org/forgejo/forgejo:routers/private/internal.go'] },
-    formats: [
-      {
-        names: 'OAUTH2_JWT_SECRET LFS_JWT_SECRET SERVER_LFS_JWT_SECRET',
-        kind: 'base64url',
-        length: 43,
-        source: 'codeberg.org/forgejo/forgejo:modules/generate/generate.go',
-      },
-    ],
+    formats: [{ ...forgeJwt, source: 'codeberg.org/forgejo/forgejo:modules/generate/generate.go' }],
     restartsFirstFor: 'METRICS_TOKEN',
     tokens: forgeTokens,
     refused: secretKeyOf(/forgejo/),

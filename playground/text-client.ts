@@ -208,10 +208,11 @@ class ReplyWatcher {
 
   #answers(): readonly Entry[] {
     const { user, staged = [] } = this.#options;
-    const isNotice = (entry: Entry): boolean =>
-      staged.some((name) => entry.text.startsWith(`⏳ ${name} needs`)) && !hasRequest(entry);
     return this.#all().filter(
-      (entry) => entry.author !== user && !isNotice(entry) && this.#before.get(entry.ts) !== entry.version,
+      (entry) =>
+        entry.author !== user &&
+        !isStagedNotice(entry, staged) &&
+        this.#before.get(entry.ts) !== entry.version,
     );
   }
 
@@ -353,4 +354,11 @@ function showPull(pull: PullShown): string {
     ]),
   ];
   return [`#${number} ${title} (${state})`, ...lines.map((line) => `  ${line}`)].join('\n');
+}
+
+/** Whether this is the bot's unrequested notice about a secret that is broken on purpose. */
+export function isStagedNotice(entry: Entry, staged: readonly string[]): boolean {
+  return (
+    staged.some((name) => entry.text.startsWith(`⏳ ${name} needs`)) && !entry.ephemeral && !hasRequest(entry)
+  );
 }

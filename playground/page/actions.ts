@@ -22,6 +22,8 @@ export interface PageContext {
   readonly git?: GitHostWebsite;
   readonly panels: readonly PagePanel[];
   readonly switches: readonly PageSwitch[];
+  /** Secrets that are broken on purpose. */
+  readonly staged: readonly string[];
 }
 
 type ActionResult =

@@ -43,6 +43,7 @@ export async function startPage(options: PageOptions): Promise<PageServer> {
     git: options.git,
     panels: options.panels ?? [],
     switches: options.switches ?? [],
+    staged: options.staged ?? [],
   };
 
   async function answer(received: Received): Promise<Reply> {

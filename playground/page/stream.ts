@@ -3,7 +3,9 @@
 import type { ServerResponse } from 'node:http';
 import { accounts } from '../git-host/seed.ts';
 import type { GitHostWebsite } from '../git-host/website.ts';
+import type { Entry } from '../slack/shapes.ts';
 import type { SlackStandIn } from '../slack/stand-in.ts';
+import { isStagedNotice } from '../text-client.ts';
 import type { PageContext } from './actions.ts';
 import { showPanels } from './panels.ts';
 
@@ -23,7 +25,7 @@ export function streamChanges(context: PageContext, user: string, response: Serv
     response.write(`event: ${event}\ndata: ${JSON.stringify(data)}\n\n`);
   };
   let known = slack.channelsOf(user).length;
-  sendAll(slack, user, send);
+  sendAll(context, user, send);
 
   let lastPanels = '';
   const sendPanels = (): void => {
@@ -44,7 +46,7 @@ export function streamChanges(context: PageContext, user: string, response: Serv
       if (change.user === user) send('home', slack.home(user));
     } else if (change.onlyFor === undefined || change.onlyFor === user) {
       known = sendNewChannels(slack, user, { known, send });
-      sendEntry(slack, user, { ...change, send });
+      sendEntry(context, user, { ...change, send });
     }
   });
   response.once('close', () => {
@@ -56,12 +58,18 @@ export function streamChanges(context: PageContext, user: string, response: Serv
 
 type Send = (event: string, data: unknown) => void;
 
-function sendAll(slack: SlackStandIn, user: string, send: Send): void {
+/** Leaves out the notice about a staged failure, which would be the first thing that a newcomer sees. */
+function shownEntries({ slack, staged }: PageContext, user: string, channel: string): readonly Entry[] {
+  return slack.conversation(user, channel).filter((entry) => !isStagedNotice(entry, staged));
+}
+
+function sendAll(context: PageContext, user: string, send: Send): void {
+  const { slack } = context;
   const channels = slack.channelsOf(user);
   send('channels', channels);
   send('connections', slack.connections);
   for (const { id } of channels) {
-    send('conversation', { channel: id, entries: slack.conversation(user, id).slice(-maxEntries) });
+    send('conversation', { channel: id, entries: shownEntries(context, user, id).slice(-maxEntries) });
   }
   sendModal(slack, user, send);
   send('home', slack.home(user) ?? null);
@@ -85,11 +93,11 @@ function sendModal(slack: SlackStandIn, user: string, send: Send): void {
 }
 
 function sendEntry(
-  slack: SlackStandIn,
+  context: PageContext,
   user: string,
   { channel, ts, send }: { channel: string; ts: string; send: Send },
 ): void {
-  const entry = slack.conversation(user, channel).find((each) => each.ts === ts);
+  const entry = shownEntries(context, user, channel).find((each) => each.ts === ts);
   send('entry', { channel, ts, entry: entry ?? null });
 }
 

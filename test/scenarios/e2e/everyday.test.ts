@@ -12,7 +12,7 @@ const instruction =
 
 /** The replies that a reader waits for, but that the page doesn't show. */
 const unshownReplies: Readonly<Record<string, RegExp>> = {
-  '/secret rotate media/jellyfin api-key': /✅ Rotated api-key in media\/jellyfin/,
+  '/secret rotate media/prowlarr PROWLARR_API_KEY': /✅ Rotated PROWLARR_API_KEY/,
   'I revoked': /✅ .*revo/,
   Approve: /approved by ada/,
   'Run this plan': /Deleted .*v1/,
@@ -21,13 +21,42 @@ const unshownReplies: Readonly<Record<string, RegExp>> = {
 /** The keys of each one-time page, in the order of the examples. */
 const enteredKeys: [string, ...string[]][] = [['OPENAI_API_KEY', 'DB_USER'], ['claim-token']];
 
+/** The size of each message that the reader has seen, by its ID and title. */
+const sizes = new Map<string, { words: number; buttons: number }>();
+
+/** Counts the words above Details, including those on buttons. Skips messages that are in progress. */
+async function measure(page: Page): Promise<void> {
+  const shown = await messages(page).evaluateAll((articles) =>
+    articles.map((article) => {
+      const read = (selector: string) =>
+        [...article.querySelectorAll<HTMLElement>(selector)].map((each) => each.innerText);
+      const buttons = read('.slack-button').filter((label) => label !== 'Details');
+      return {
+        id: article.dataset['ts'],
+        text: [...read('.block:not(.actions)'), ...buttons].join('\n'),
+        buttons: buttons.length,
+      };
+    }),
+  );
+  for (const { id, text, buttons } of shown.filter((each) => !each.text.startsWith('🔄')))
+    sizes.set(`${id} ${text.split('\n')[0]}`, { words: text.match(/\w\S*/g)?.length ?? 0, buttons });
+}
+
+/** Leaves its switch on, as a reader would. */
+async function followReadme(page: Page): Promise<void> {
+  const [, label = 'no switch', line = ''] =
+    /switch on "([^"]+)",\s+and type `([^`]+)`/.exec(readFileSync('README.md', 'utf8')) ?? [];
+  await page.getByText(label).click();
+  await say(page, line);
+  await messages(page).filter({ hasText: 'healthy again' }).waitFor();
+}
+
 async function press(page: Page, label: string): Promise<void> {
-  if (label === 'Open the one-time page') return enterValue(page, ...enteredKeys.shift());
-  // The staged failure of home/mealie has a message with the same button.
-  if (label === 'Provide the values')
-    return messages(page).filter({ hasText: 'home/notebook' }).getByRole('button', { name: label }).click();
   const name = new RegExp(`^${label}`);
-  await page.getByRole('button', { name }).or(page.getByRole('link', { name })).last().click();
+  const button = page.getByRole('button', { name }).or(page.getByRole('link', { name })).last();
+  await button.waitFor();
+  await measure(page);
+  await (label === 'Open the one-time page' ? enterValue(page, ...enteredKeys.shift()) : button.click());
 }
 
 async function expectSample(page: Page, sample: string): Promise<void> {
@@ -40,7 +69,7 @@ async function expectSample(page: Page, sample: string): Promise<void> {
   }
 }
 
-it('the everyday page works from top to bottom, and leaves nothing to do in media', async (context) => {
+it('the everyday page works after the README’s example, in short messages', async (context) => {
   const browser = await startChromium();
   if (browser === undefined) return context.skip(noChromium);
   onTestFinished(() => browser.close());
@@ -51,6 +80,7 @@ it('the everyday page works from top to bottom, and leaves nothing to do in medi
   const steps = [...readFileSync('docs/everyday.md', 'utf8').matchAll(instruction)];
   expect(steps.length).toBeGreaterThan(20);
 
+  await followReadme(page);
   for (const { groups: { command, sample, button, account, toggle } = {} } of steps) {
     if (toggle !== undefined) await page.getByText(toggle).click();
     if (command !== undefined) await say(page, command);
@@ -62,6 +92,11 @@ it('the everyday page works from top to bottom, and leaves nothing to do in medi
   }
 
   expect(await conversation()).not.toContain('🔴');
-  expect(await messages(page).last().textContent()).not.toContain('media/');
+  expect(await messages(page).last().textContent()).not.toMatch(/media\/(?!jellyfin)/);
+  expect(await conversation()).not.toContain('⏳ home/mealie needs');
+  await measure(page);
+  const words = [...sizes.values()].map((each) => each.words).toSorted((a, b) => a - b);
+  expect(words[Math.floor(words.length / 2)]).toBeLessThanOrEqual(45);
+  expect([...sizes].filter(([, { buttons }]) => buttons > 4)).toEqual([]);
   expect(complaints).toEqual([]);
 }, 300_000);

@@ -26,7 +26,7 @@ import { workLines } from '../../../src/workflows/todo/cards.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
 import { kindsOfWork } from '../../../src/workflows/todo/kinds.ts';
 import { distinctProblems } from '../../../src/workflows/todo/problems.ts';
-import { activeFilters, matches } from './entries.ts';
+import { activeFilters } from './entries.ts';
 import { type Listing, overdueIn } from './listing.ts';
 import { loginLines } from './logins.ts';
 import { legend, tableOf } from './table.ts';
@@ -125,19 +125,12 @@ function withOutage(card: Card, outage: string, summary: string, actions: readon
   };
 }
 
-function catalogLines({ coverage, health, entries, request }: Listing): readonly string[] {
-  const unmanaged =
-    request.unmanaged === true ? 0 : entries.filter((each) => matches(each, 'unmanaged')).length;
+function catalogLines({ coverage, health, entries }: Listing): readonly string[] {
   return [
     ...gapLines(health.outages.size === 0 ? coverage : { ...coverage, pending: 0 }),
     ...unsupportedPathLines(
       entries.flatMap(({ secret, context }) => unsupportedPathsOf(secret, context.vault.mount)),
     ),
-    ...(unmanaged === 0
-      ? []
-      : [
-          `${count(unmanaged, 'secret')} ${plural(unmanaged, 'has', 'have')} keys with no rotation policy or expiry date.`,
-        ]),
     ...freshnessLines(coverage),
   ];
 }

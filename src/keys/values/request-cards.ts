@@ -22,7 +22,7 @@ export function valueLinkCard(
       ]),
       ['Check that the page shows the code ', { code: check }, '. If it doesn’t, close the page.'],
       ...subject.warnings,
-      'Nothing changes until you submit the value. Never paste the value into a message.',
+      'Never paste the value into a message.',
     ],
     links: [{ label: 'Open the one-time page', url, linkId: id }, ...originLinks(origin)],
   };

@@ -78,12 +78,16 @@ function findDefaultVersion(target: string, metadata: SecretMetadata): number {
   const last = readLastRestore(metadata);
   const isRestored =
     last?.version === currentVersion && last.restores === version && versions.at(-1)?.state === 'live';
-  if (version !== undefined && !isRestored) return version;
+  if (isRestored)
+    throw undoError(
+      target,
+      `there is nothing to undo: v${currentVersion} is already a copy of v${version}`,
+      historyAdvice(target),
+    );
+  if (version !== undefined) return version;
   throw undoError(
     target,
-    isRestored
-      ? `v${currentVersion} is already a copy of v${version}`
-      : 'Chatelaine can’t choose a version for you, because no earlier version is known to have been deployed successfully',
+    'Chatelaine can’t choose a version for you, because no earlier version is known to have been deployed successfully',
     say`Specify the version to go back to with ${commandExample('secret undo', { target, version: 'N' })}. ${historyAdvice(target)}`,
   );
 }

@@ -7,7 +7,6 @@ import { formatObjectName } from '../../../core/names/names.ts';
 import { count, nameOrCount, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { adviceLines, syncAction } from '../../delivery/cards/advice.ts';
-import { assumptionLines } from '../../delivery/cards/assumptions.ts';
 import {
   type Conclusion,
   type DeliveryWording,
@@ -41,8 +40,10 @@ export function syncCard(fullState: SyncState, status: OperationStatus): Card {
           unsupportedPaths(state)),
     omitsUpToDateWorkloads: true,
     complete: () => ({
-      title: `${state.target} is up to date`,
-      lines: [`${describeSynced(state)}${describeRestarts(state) || describeNoRestart(state)}`],
+      title: state.leakedVersions?.some(({ isRequested, deleted }) => isRequested && deleted?.length)
+        ? `Deleted the leaked versions of ${state.target}`
+        : `${state.target} is up to date`,
+      lines: restartLines(state),
     }),
   }));
   const left = status.phase === 'working' ? [] : stepsAfterCopy(fullState);
@@ -78,8 +79,8 @@ function describeSynced({ readers }: SyncState): string {
   return `${nameOrCount(readers.map(formatObjectName), 'ExternalSecret')} ${plural(readers.length, 'has', 'have')} the current value from Vault.`;
 }
 
-function describeNoRestart(state: SyncState): string {
-  return assumptionLines(state).length > 0 ? '' : ' No workload needed a restart.';
+function restartLines(state: SyncState): readonly string[] {
+  return [describeRestarts(state).trim()].filter(Boolean);
 }
 
 function noExternalSecret({ target }: SyncState): DeliveryWording['unverified'] {
@@ -126,7 +127,7 @@ function unsupportedPaths(state: SyncState): DeliveryWording['unverified'] {
     conclusion: {
       state: 'info',
       title: `Synced ${target}, but couldn’t verify all of its keys`,
-      lines: [...reasonsOf(holders), ...(describeRestarts(state) ? [describeRestarts(state).trim()] : [])],
+      lines: [...reasonsOf(holders), ...restartLines(state)],
       actions: [{ label: 'Restart', command: botCommand('secret sync', { target, restart: true }) }],
     },
   };

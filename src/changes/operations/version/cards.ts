@@ -259,7 +259,7 @@ function deliveredLine(state: VersionState, verdict: Verdict): string {
   const delivered = `${describeDatabases(state)}${describeDelivered(state, verdict, versionName(state))}`;
   if (state.restores === undefined) return delivered;
   const hasPods = verdict.verifiedWorkloads > 0 && state.consumers.every(({ kind }) => runsPods(kind));
-  return `The new version is a copy of v${state.restores}. ${delivered}${hasPods ? ' The new pods are healthy.' : ''}`;
+  return `${delivered}${hasPods ? ' The new pods are healthy.' : ''}`;
 }
 
 /**

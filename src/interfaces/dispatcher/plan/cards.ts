@@ -18,11 +18,6 @@ const headings = {
     label: 'Run this plan',
   },
   unseen: { state: 'info', title: 'This is the current plan. Run it?', label: 'Run this plan' },
-  surprising: {
-    state: 'warning',
-    title: 'This may not do what you expect. Run it anyway?',
-    label: 'Run anyway',
-  },
   undeliverable: {
     state: 'warning',
     title: 'The new value may not reach its apps. Change it anyway?',
@@ -46,7 +41,7 @@ const rules: Readonly<Partial<Record<Surprise['code'], { readonly guide: string 
 };
 
 /** Why a plan is shown instead of run. */
-export type PlanOccasion = keyof typeof headings | GateFinding;
+export type PlanOccasion = keyof typeof headings | 'surprising' | GateFinding;
 
 interface PlanCardOptions {
   readonly occasion: PlanOccasion;
@@ -66,7 +61,7 @@ export function planCard(
   { steps, hiddenSteps }: ShownPlan,
   { occasion, surprises, findings, command, answers = [] }: PlanCardOptions,
 ): Card {
-  const { state, title, label } = headingFor(occasion, surprises);
+  const { state, title, label } = headingFor(occasion, surprises, steps);
   const changes = steps.filter(({ action }) => !warnings.includes(action));
   const isEmpty = changes.length + hiddenSteps === 0;
   // An empty plan may only mean that the bot couldn't read something.
@@ -75,6 +70,12 @@ export function planCard(
     ? 'Chatelaine couldn’t plan any change, for the reasons below.'
     : 'The command wouldn’t change anything.';
   const guides = new Set(surprises.flatMap(({ code }) => rules[code]?.guide ?? []));
+  // These steps would distract from a warning.
+  const routine = changes.filter(({ action }) => surprises.length > 0 && ['sync', 'keep'].includes(action));
+  const details = [
+    ...routine.map((step) => `${planActions[step.action].label}: ${describeStep(step)}`),
+    ...[...guides].map(guideLine),
+  ];
   return {
     state: isBlocked ? 'warning' : state,
     title,
@@ -88,8 +89,10 @@ export function planCard(
         : [`The plan also has ${count(hiddenSteps, 'step')} in namespaces that you don’t have access to.`]),
       ...warnings.flatMap((action) => warningLines(action, steps)),
     ],
-    fields: changes.map((step) => ({ label: planActions[step.action].label, value: describeStep(step) })),
-    ...(guides.size > 0 && { details: [...guides].map(guideLine) }),
+    fields: changes
+      .filter((step) => !routine.includes(step))
+      .map((step) => ({ label: planActions[step.action].label, value: describeStep(step) })),
+    ...(details.length > 0 && { details }),
     actions: command === undefined ? [] : [...answers, { label, command, confirms: true }],
   };
 }
@@ -99,12 +102,17 @@ export const unchangedLine: Text = 'Nothing has changed yet.';
 function headingFor(
   occasion: PlanOccasion,
   [only, another]: readonly Surprise[],
+  steps: readonly PlanStep[],
 ): Pick<Card, 'state' | 'title'> & { readonly label: string } {
   if (typeof occasion === 'object') return { state: 'warning', ...questionAbout(occasion) };
   if (occasion === 'dry-run' && only?.code === 'deletes-needed-version')
     return { ...headings[occasion], title: 'Delete the leaked versions? Nothing has changed yet' };
-  if (occasion !== 'surprising' || only?.code !== 'mounted-file' || another !== undefined)
-    return headings[occasion];
+  if (occasion !== 'surprising') return headings[occasion];
+  if (only?.code !== 'mounted-file' || another !== undefined) {
+    const paths = steps.filter(({ version }) => version).map(({ name }) => name);
+    const subject = paths.length === 1 ? `Changing ${paths[0]}` : 'This change';
+    return { state: 'warning', title: `${subject} is risky. Run it anyway?`, label: 'Run anyway' };
+  }
   const names = nameOrCount(only.workloads, 'workload');
   const title = plural(
     only.workloads.length,

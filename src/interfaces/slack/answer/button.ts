@@ -88,11 +88,7 @@ function replacePreview(context: SlackContext, interaction: Interaction, line: s
   const { claimedUser, responseUrl } = interaction;
   // The button added these flags, so the user wouldn't recognise them.
   const request = commandFromLine(line.replace(/ --(?:confirm|plan \w+|provide \S+|from \d+)(?= |$)/g, ''));
-  const card: Card = {
-    state: 'info',
-    title: 'You confirmed this request',
-    lines: [['The result of ', request, ' is in a separate message.']],
-  };
+  const card: Card = { state: 'info', title: ['You confirmed ', request] };
   return context.notify({ user: claimedUser.user, responseUrl, replacesMessage: true }, card, context.signal);
 }
 

@@ -45,7 +45,7 @@ describe('secret set with the one-time page', () => {
         2. Open the one-time page to enter the value. Don’t share its link. It can only be used once, and expires TIME.
         Check that the page shows the code CHE-CKK. If it doesn’t, close the page.
         Keep the old value of smtp-password until you have seen the new one work.
-        Nothing changes until you submit the value. Never paste the value into a message.
+        Never paste the value into a message.
         Written to   kv/home/paperless
         Read by      home/paperless, home/search
         Used by      no workloads found

@@ -19,7 +19,7 @@ describe('secret sync', () => {
     const card = await harness.ask('secret sync media/jellyfin');
     expect(shownText(card)).toMatchInlineSnapshot(`
       "✓ media/jellyfin is up to date   asked by @robin
-        home/homarr and media/jellyfin have the current value from Vault. Restarted media/jellyfin.
+        Restarted media/jellyfin.
         ✓ home/homarr has the current value TOOK
         ✓ media/jellyfin has the current value TOOK
         ✓ Deployment media/jellyfin was restarted and is ready (1 replica) TOOK

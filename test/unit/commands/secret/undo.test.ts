@@ -180,7 +180,7 @@ describe('secret undo with the worker', () => {
     expect(worker.jobs.size).toBe(0);
     const card = await harness.ask(preview.actions![0]!.command);
     expect(card).toMatchObject({ state: 'success', title: `Undid the changes to ${path} since v7` });
-    expect(card.lines[0]).toMatch(/a copy of v7\..* is live .*The new pods are healthy/);
+    expect(card.lines[0]).toMatch(/is live .*The new pods are healthy/);
     expect(wordsOf(card)).not.toContain('will');
     expect(newestValue(harness, path)).toBe(canary);
     expect(harness.cluster.restarted).toEqual([path, path]);

@@ -53,7 +53,11 @@ describe('an entered value without a check', () => {
     expect(preview.title).toContain('Delete the leaked versions?');
     expect(wordsOf(preview)).toMatch(/Undo will no longer work once the leaked .*v7 (is|are) deleted/);
     expect(isReadable(7)).toBe(true);
-    expect((await harness.ask(preview.actions[0].command)).state).toBe('success');
+    expect(preview.fields.map(({ label }) => label)).toEqual(['Delete old versions']);
+    expect(await harness.ask(preview.actions[0].command)).toMatchObject({
+      state: 'success',
+      title: `Deleted the leaked versions of ${path}`,
+    });
     expect(isReadable(7)).toBe(false);
   });
 

@@ -24,7 +24,7 @@ const enteredKeys: [string, ...string[]][] = [['OPENAI_API_KEY', 'DB_USER'], ['c
 /** The size of each message that the reader has seen, by its ID and title. */
 const sizes = new Map<string, { words: number; buttons: number }>();
 
-/** Counts the words above Details, including those on buttons. Skips messages that are in progress. */
+/** Counts the words outside Details, including those on buttons. Skips messages that are in progress. */
 async function measure(page: Page): Promise<void> {
   const shown = await messages(page).evaluateAll((articles) =>
     articles.map((article) => {

@@ -21,9 +21,8 @@ test('a confirmed preview loses its button and no longer says what will happen',
   expect(text).toContain('Chatelaine will replace');
   await pressAndSee(world, entry, buttonsOf(entry)[0].text.text);
   const preview = () => cardsOf(world).find(({ ts }) => ts === entry.ts)!;
-  await expect.poll(() => preview().text).toContain('You confirmed /secret leaked media/radarr');
+  await expect.poll(() => preview().text).toContain('You confirmed `/secret leaked media/radarr`');
   expect(JSON.stringify(preview())).not.toContain('Chatelaine will replace');
-  expect(JSON.stringify(preview())).toContain('`/secret leaked media/radarr`');
   expect(buttonsOf(preview())).toEqual([]);
 });
 

@@ -2,8 +2,8 @@
 
 import { uniqueBy } from '../../../src/core/unique-by.ts';
 import { type CommandContext, commandPart } from '../../../src/interfaces/dispatcher/command.ts';
-import { type BatchPlan, isRoleItem, type LeakedPath } from '../../../src/workflows/rotation/batch/state.ts';
-import { recordLeak } from '../../../src/workflows/rotation/leaks/record.ts';
+import { type BatchPlan, isRoleItem } from '../../../src/workflows/rotation/batch/state.ts';
+import { idOfPath, recordLeak } from '../../../src/workflows/rotation/leaks/record.ts';
 import type { Leak, LeakedSource } from '../../../src/workflows/rotation/leaks/sources.ts';
 
 declare module '../../../src/interfaces/dispatcher/command.ts' {
@@ -12,22 +12,18 @@ declare module '../../../src/interfaces/dispatcher/command.ts' {
   }
 }
 
-function idOf({ view, path }: LeakedPath): string {
-  return JSON.stringify([view, path]);
-}
-
 export function findSources(
   context: CommandContext,
   { state, leakedKeys }: BatchPlan,
 ): Promise<readonly LeakedSource[]> {
-  const keys = new Map(leakedKeys?.map((each) => [idOf(each), each.keys]));
+  const keys = new Map(leakedKeys?.map((each) => [idOfPath(each), each.keys]));
   const paths = [
     ...(state.manualPaths ?? []),
     ...state.rotations.flatMap((each) => (isRoleItem(each) ? [] : each)),
   ];
   return commandPart(context, 'findLeakedSources')(
     context,
-    uniqueBy(paths, idOf).map((each) => ({ ...each, keys: keys.get(idOf(each)) })),
+    uniqueBy(paths, idOfPath).map((each) => ({ ...each, keys: keys.get(idOfPath(each)) })),
   );
 }
 

@@ -13,7 +13,7 @@ import { uniqueBy } from '../../../core/unique-by.ts';
 import type { Context } from '../../../engine/operation.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
 import { isRotatedSince } from '../../../keys/metadata/dates.ts';
-import { readLocations } from '../../../keys/metadata/locations.ts';
+import { secretKeysAmong } from '../../../keys/metadata/locations.ts';
 import { leakReportPatch } from '../../../keys/metadata/values/leak-reports.ts';
 import { readValueRecords } from '../../../keys/metadata/values/records.ts';
 import {
@@ -175,7 +175,7 @@ export function unrecordedPaths({
   return uniqueBy([...manualPaths, ...rotations.flatMap((each) => (isRoleItem(each) ? [] : each))], idOfPath);
 }
 
-function idOfPath({ view, path }: LeakedPath): string {
+export function idOfPath({ view, path }: LeakedPath): string {
   return JSON.stringify([view, path]);
 }
 
@@ -251,13 +251,12 @@ function leakPatch(
   since: string,
   only: readonly KeyName[] | undefined,
 ): MetadataPatch {
-  const locations = readLocations(metadata, names);
   // A batch that continues an earlier one must not mark the replacements as leaked.
   const recorded = readValueRecords(metadata).filter(
     ({ leaked = '' }) => Date.parse(leaked) >= Date.parse(since),
   );
-  const keys = names
-    .filter((key) => locations.get(key) !== 'not-secret' && !recorded.some((each) => each.key === key))
+  const keys = secretKeysAmong(metadata, names)
+    .filter((key) => !recorded.some((each) => each.key === key))
     .filter((key) => !(isWrittenSince(metadata, since) && isRotatedSince(metadata, key, since)));
   return keys.length === 0 ? {} : leakReportPatch(metadata, keys, since, only && keys);
 }

@@ -44,6 +44,8 @@ export interface Conversation {
   readonly assumption?: KeyAssumption | undefined;
   /** Set if the request is an undo that the person didn't type: the result of the change that broke an app. */
   readonly offeredAfter?: Card | undefined;
+  /** Set if the request only saves the answer that a key protects stored data, which needs no confirmation. */
+  readonly onlyProtects?: boolean;
   /** Throws if the plan must not run. Returns this mode's notes about it. */
   checkPlan(request: DispatchRequest, steps: readonly PlanStep[]): Promise<readonly Text[]>;
   readonly withAccess: (card: Card, isAsked: boolean) => Card;
@@ -127,14 +129,14 @@ function isQuestion({ command, rawArgs }: DispatchRequest, { card, outcome }: Sh
   return card.state === 'failure' ? names.includes(command.name) : names.some(worksWithOwnLogin);
 }
 
-/** An offer of first values is no question here, because its button only leads to the plan. A person may choose to copy, or answer a guess. */
+/** An offer of first values is no question here, because its button only leads to the plan. A person may choose to copy. */
 function acceptsOffer(
-  { questions, yes, isGuided }: Conversation,
+  { questions, yes }: Conversation,
   { rawArgs }: DispatchRequest,
-  { mayCopy, hasGuess }: NonNullable<CommandReply['offer']>,
+  { mayCopy }: NonNullable<CommandReply['offer']>,
 ): boolean {
   if (rawArgs['provide'] !== unknownPlan || isDryRun(rawArgs)) return false;
-  return !(mayCopy || (hasGuess && isGuided)) || !questions.hasPerson || yes || rawArgs['confirm'] === true;
+  return !mayCopy || !questions.hasPerson || yes || rawArgs['confirm'] === true;
 }
 
 async function askQuestion(
@@ -165,7 +167,11 @@ async function follow(
   action: Action,
 ): Promise<CommandReply> {
   const next = requestOf(conversation, request, action);
-  const answer = await converse({ ...conversation, assumption: undefined, offeredAfter: undefined }, next);
+  const onlyProtects = next.command.name === 'secret policy' && next.rawArgs['location'] === 'encryption-key';
+  const answer = await converse(
+    { ...conversation, assumption: undefined, offeredAfter: undefined, onlyProtects },
+    next,
+  );
   const { card, outcome } = answer;
   if (card === undefined || next.command === request.command) return answer;
   if (!isReadOnly(next.command) && card.state !== 'success' && outcome === undefined) return answer;
@@ -194,9 +200,10 @@ async function confirmPlan(
   answer: Shown,
   id: string,
 ): Promise<CommandReply> {
-  const { questions, yes } = conversation;
-  if (yes && !isPreview(answer)) {
-    showWithoutChoices(conversation, { ...answer.card, title: 'Running this plan, because of --yes' });
+  const { questions, yes, onlyProtects } = conversation;
+  if ((yes || onlyProtects) && !isPreview(answer)) {
+    if (yes)
+      showWithoutChoices(conversation, { ...answer.card, title: 'Running this plan, because of --yes' });
     await conversation.confirmVault();
     return runPlan(conversation, request, boundTo(request, id), answer.card);
   }

@@ -334,7 +334,7 @@ export interface CommandReply {
   /** The replaced keys that seem to be a vendor's, if the result doesn't say to revoke their old values. */
   readonly vendorKeys?: readonly KeyAssumption[];
   /** Set if the card offers first values, which `--provide` with this ID accepts. */
-  readonly offer?: { readonly id: string; readonly mayCopy: boolean; readonly hasGuess: boolean } | undefined;
+  readonly offer?: { readonly id: string; readonly mayCopy: boolean } | undefined;
   /** Set for the preview of an undo. A version is safe unless a value in it has leaked, was revoked or has expired. */
   readonly restores?: { readonly version: number; readonly isSafe: boolean };
   /** Shown only to the requester. */

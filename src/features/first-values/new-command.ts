@@ -11,10 +11,10 @@ import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts'
 import type { CommandContext, FormContent } from '../../interfaces/dispatcher/command.ts';
 import { choiceLabels } from '../../keys/answer/choices.ts';
 import { existingKeyNames } from '../../keys/selection/existing.ts';
-import { chosenLocations, FirstValuesRequest } from '../../workflows/new-values/request.ts';
+import { chosenLocations, FirstValuesRequest, tokenOfKeys } from '../../workflows/new-values/request.ts';
 import { approvedValues } from '../../workflows/proposals/approved-values.ts';
 import { maySeePath } from '../unread-paths/exports.ts';
-import { findCrowds, findWaitingApps } from './apps.ts';
+import { findCrowds, findWaitingApps, hasNeverSynced } from './apps.ts';
 import { isInSummary } from './messages/record.ts';
 import { oldNameQuestion, withFormerAdvice } from './move-in/cards.ts';
 import { describeSimilarPaths, findFormerPaths, lacksOf, withFormerPaths } from './move-in/former-paths.ts';
@@ -23,15 +23,16 @@ import type { CopySource } from './move-in/sources.ts';
 import { startMoveIn, startPathCopy } from './move-in/start.ts';
 import {
   describeSource,
+  guessQuestion,
   isDoubtful,
   offerCard,
   offerFacts,
   oldDataQuestion,
   ownershipQuestion,
 } from './offer/cards.ts';
-import { needsNewApp, type OfferedKey } from './offer/keys.ts';
-import { keysOfOffer, type Offer } from './offer/offer.ts';
-import { type FoundOffer, findOffer } from './offer/request.ts';
+import { needsAnswer, needsNewApp, type OfferedKey } from './offer/keys.ts';
+import { keysOfOffer } from './offer/offer.ts';
+import { type FoundOffer, findOffer, isFromScript } from './offer/request.ts';
 import { type ProvideContext, provideValues } from './write/start.ts';
 
 type Arguments = FirstValueArguments & FirstValuesRequest;
@@ -53,7 +54,7 @@ export async function provideFirstValues(
   if (found === undefined) throw nothingMissing(given.target);
   // A copy takes nothing from the offer, but an answer about its readers only holds for that offer.
   const isTypedCopy = copy === true && request.provide === showOnly;
-  if (!found.isShown && !isTypedCopy) return showOffer(context, found.offer, request);
+  if (!found.isShown && !isTypedCopy) return showOffer(context, found, request);
   const question = await findQuestion(context, found, {
     ...given,
     ...request,
@@ -107,13 +108,25 @@ function namedSource(
   });
 }
 
-/** The answers to earlier questions are dropped, because they were about another plan. */
+/** Whether the offer has a question or a warning that neither an alert nor a later question shows. */
+function mustBeSeen({ app, offer: { isFromGit, unplaced, similar, running, paths } }: FoundOffer): boolean {
+  const mayLackMore = paths.some(
+    ({ keys, isOpenEnded }) => keys.length === 0 || (isOpenEnded && app.some(hasNeverSynced)),
+  );
+  return !isFromGit || mayLackMore || (unplaced ?? similar ?? running) !== undefined;
+}
+
+/**
+ * The answers to earlier questions are dropped, because they were about another plan. An alert's button skips an offer
+ * that has nothing to add.
+ */
 async function showOffer(
   context: CommandContext,
-  offer: Offer,
+  current: FoundOffer,
   request: FirstValuesRequest,
 ): Promise<CommandReply> {
   const { permissions, actor } = context;
+  const { offer } = current;
   const { provide, source = [], needs, into, reason } = request;
   const chosen = keysOfOffer(offer).flatMap(({ id, isChosen, hint }) =>
     isChosen || hint ? source.filter((entry) => entry.startsWith(`${id}=`)).slice(-1) : [],
@@ -128,14 +141,20 @@ async function showOffer(
     args,
     actor.surface === 'slack' ? 'person' : 'script',
   );
+  const isFromAlert = provide === tokenOfKeys(keysOfOffer(offer).map(({ name }) => name));
   const changed =
-    provide === showOnly ? [] : ['The plan has changed since you saw it, so nothing was written.'];
+    provide === showOnly || isFromAlert
+      ? []
+      : ['The plan has changed since you saw it, so nothing was written.'];
   const similar = lacksOf(offer).map(async (lack) =>
     (await existingKeyNames(context.vault, lack.path, context.call)).length === 0
       ? describeSimilarPaths(context, lack)
       : [],
   );
-  const lines = [...changed, ...(await Promise.all(similar)).flat(), ...(card.lines ?? [])];
+  const hints = (await Promise.all(similar)).flat();
+  if (isFromAlert && hints.length + found.length + gaps.length === 0 && !mustBeSeen(current))
+    return provideFirstValues(context, { ...request, provide: offer.id });
+  const lines = [...changed, ...hints, ...(card.lines ?? [])];
   return { card: { ...card, lines }, offer: offerFacts(withFormer, args) };
 }
 
@@ -154,9 +173,20 @@ async function findQuestion(
     const maySee = visibleNamespaces(context.permissions, context.actor);
     return { card: ownershipQuestion(offer, args, { maySee, isInCrowd }) };
   }
-  if (args.copy !== true && args.oldData === undefined && keysOfOffer(offer).some(needsNewApp))
-    return { card: oldDataQuestion(offer, args) };
-  return undefined;
+  return args.copy ? undefined : findKeyQuestion(context, found, args);
+}
+
+function findKeyQuestion(
+  context: CommandContext,
+  { offer }: FoundOffer,
+  args: Arguments,
+): CommandReply | undefined {
+  const keys = keysOfOffer(offer);
+  const guessed = args.confirm || isFromScript(context) ? undefined : keys.find(needsAnswer);
+  if (guessed !== undefined) return { card: guessQuestion(offer, guessed, args) };
+  return args.oldData === undefined && keys.some(needsNewApp)
+    ? { card: oldDataQuestion(offer, args) }
+    : undefined;
 }
 
 const choices = {

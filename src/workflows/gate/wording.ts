@@ -11,14 +11,17 @@ import type { FindingCode } from './rules.ts';
 type Found = GuardFinding & Pick<GatedChange, 'target'>;
 
 /** `label` is that of the button that goes ahead. */
-export function questionAbout({ code, target }: Found): { readonly title: string; readonly label: string } {
+export function questionAbout({ code, target, names: [secret] }: Found): {
+  readonly title: string;
+  readonly label: string;
+} {
   const anyway = (text: string) => ({ title: `${text}. Run it anyway?`, label: 'Run anyway' });
   const overwrites = anyway(`A new value would overwrite the last copy in ${target}`);
   const replaces = {
     title: `${target} will lose any running value that Vault lacks. Continue?`,
     label: 'Replace the Secret',
   };
-  const mayReplace = { title: `Does the Secret of ${target} already have values?`, label: 'No, continue' };
+  const mayReplace = { title: `Does ${secret} already have values?`, label: 'No, continue' };
   const isNew = {
     title: 'Is this a new installation, or should Vault be restored?',
     label: 'Only this app is new',
@@ -50,7 +53,7 @@ export function questionAbout({ code, target }: Found): { readonly title: string
     'merged-secret': mayReplace,
     'older-workload': mayReplace,
     'secret-without-workload': {
-      title: `Does the Secret of ${target} already exist?`,
+      title: `Does ${secret} already exist?`,
       label: 'No, continue',
     },
     'pods-unlisted': mayReplace,

@@ -273,6 +273,15 @@ test('a question’s buttons are choices, and a saved answer isn’t reported as
   expect((await run(line, { types: ['2', '1'] })).code).toBe(0);
 });
 
+test('the answer that a key protects stored data is saved without a confirmation', async () => {
+  const { run, vault, annotate } = await open();
+  const path = 'home/home-assistant';
+  await annotate(path, { 'chatelaine-locations': null });
+  const { text } = await run(`secret rotate ${path} mqtt-password`, { types: ['3'] });
+  expect(text).not.toContain('[y/N');
+  expect(vault.custom(path)['chatelaine-encryption-keys']).toBe('mqtt-password=yes');
+});
+
 test('new provides the first values of an app, and writes no metadata before them', async () => {
   const { run, kubernetes, vault } = await open();
   const keys = { N8N_ENCRYPTION_KEY: '?', OPENAI_API_KEY: '?', DB_USER: '?' };
@@ -613,5 +622,5 @@ test('a person gets the same suggestion for a first value as in Slack, and a scr
     .toContain('False');
   expect((await run('secret new media/wiki', {})).text).toContain('APP_SECRET (you enter the value)');
   const { text } = await run('secret new media/wiki', { types: ['1', ''] });
-  expect(text).toMatch(/it protects stored data.*APP_SECRET \(password/s);
+  expect(text).toMatch(/It protects stored data.*APP_SECRET \(password/s);
 });

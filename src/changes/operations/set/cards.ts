@@ -48,13 +48,7 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
             'Run this command with your own Vault login: ',
             parseShellCommand(state.command) ?? { code: state.command },
           ]),
-          commandHelp(state.command),
-          withoutCliLine(mount, [{ path, keys }]),
-          [
-            'This request expires ',
-            { time: state.until },
-            '. Until then, other people can still change the secret.',
-          ],
+          ['This request expires ', { time: state.until }, '.'],
           ...state.warnings,
         ]
       : [...doubtLines(state), ...state.warnings],
@@ -62,7 +56,18 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
   if (!waiting) return withIssuedValues(card, state, status);
   const links = originLinks(state.origin);
   const advised = withIssuedValues(links.length === 0 ? card : { ...card, links }, state, status);
-  return withAnswerButtons(advised, state, status, keysQuestion(keys));
+  const details = [
+    commandHelp(state.command),
+    withoutCliLine(mount, [{ path, keys }]),
+    'While Chatelaine waits, other people can still change the secret.',
+    ...(advised.details ?? []),
+  ];
+  return withAnswerButtons(
+    status.phase === 'working' ? { ...advised, details } : advised,
+    state,
+    status,
+    keysQuestion(keys),
+  );
 }
 
 function writeStep({ mount, path, before, write: { version } }: SetByHandState): Step {

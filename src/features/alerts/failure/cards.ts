@@ -12,6 +12,7 @@ import {
 import { commandExample } from '../../../core/cards/message.ts';
 import { count, listKeys } from '../../../core/text.ts';
 import { describeDuration } from '../../../core/time.ts';
+import { tokenOfKeys } from '../../../workflows/new-values/request.ts';
 import { duplicateCard, lateLine } from '../cards.ts';
 import { FailureIncident, hasOtherCause, missingKeysOf } from './incidents.ts';
 
@@ -99,7 +100,7 @@ function repairLine(incident: FailureIncident): Text {
 }
 
 /**
- * Returns the buttons that fix the failure. If Vault lacks a key, they lead to the plan for its value. Any other cause
+ * Returns the buttons that fix the failure. If Vault lacks a key, they provide its value. Any other cause
  * must be fixed outside the bot, and a sync would be refused or fail until then.
  */
 function repairActions(incident: FailureIncident): readonly Action[] {
@@ -109,7 +110,10 @@ function repairActions(incident: FailureIncident): readonly Action[] {
   const target = first.name;
   const provide: Action = {
     label: 'Provide the values',
-    command: botCommand('secret new', { target }),
+    command: botCommand('secret new', {
+      target,
+      provide: missing.length > 0 ? tokenOfKeys(missing) : undefined,
+    }),
     style: 'primary',
   };
   if (missing.length > 0)

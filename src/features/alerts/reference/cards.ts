@@ -5,6 +5,7 @@ import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card } from '../../../core/cards/card.ts';
 import { listKeys } from '../../../core/text.ts';
+import { tokenOfKeys } from '../../../workflows/new-values/request.ts';
 import type { ReferenceIncident } from './incidents.ts';
 
 export function referenceCard(incident: ReferenceIncident): Card {
@@ -28,7 +29,7 @@ function referenceActions({ reason, isRemoved }: ReferenceIncident): readonly Ac
   const steps: Readonly<Record<string, Action>> = {
     'not-in-vault': {
       label: 'Provide the values',
-      command: botCommand('secret new', { target, provide: 'ask' }),
+      command: botCommand('secret new', { target, provide: tokenOfKeys(lackedKeys(reason)) }),
     },
     'not-synced': { label: 'Sync', command: botCommand('secret sync', { target }) },
   };

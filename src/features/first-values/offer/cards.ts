@@ -1,13 +1,19 @@
 /** The card that shows an offer, and the questions that come before its write. */
 
 import { botCommand, type SuggestedArguments } from '../../../core/cards/bot-command.ts';
-import type { Action, Card, CommandReply, Text } from '../../../core/cards/card.ts';
+import {
+  type Action,
+  type Card,
+  type CommandReply,
+  capitalise,
+  type Text,
+} from '../../../core/cards/card.ts';
 import { guideLine } from '../../../core/cards/packaged-files.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
 import { count, listInProse, listKeys, nameKeys, plural } from '../../../core/text.ts';
 import { choiceLabels, choicesAfter, locationOfChoice } from '../../../keys/answer/choices.ts';
 import { describeSimilarKey } from '../../../keys/selection/missing.ts';
-import { needsNewApp, type OfferedKey } from './keys.ts';
+import { isGeneratedOnGuess, needsAnswer, needsNewApp, type OfferedKey } from './keys.ts';
 import { keysOfOffer, type Offer, type OfferedPath } from './offer.ts';
 
 /** The arguments that every button of an offer repeats. */
@@ -33,8 +39,7 @@ export function describeSource(key: OfferedKey): string {
   if (recipe === undefined || kind === 'placeholder') return entered[hint === 'weak' ? 'unknown' : kind](app);
   const format =
     isChosen || recipe.kind !== 'password' ? ` (${recipe.kind}, ${recipe.length} characters)` : '';
-  const guess = hint === 'likely' ? ', because its name suggests that any value works' : '';
-  return `will be generated${format}${guess}${needsNewApp(key) ? ', unless the app has data from before' : ''}`;
+  return `will be generated${format}${needsNewApp(key) ? ', unless the app has data from before' : ''}`;
 }
 
 /** With more keys, those with the same source share a line, so that the whole plan fits into a message. */
@@ -56,9 +61,7 @@ function pathLines(offer: Offer, { path, keys, isOpenEnded }: OfferedPath): read
   return [
     ...(offer.paths.length > 1 ? [`At ${where}:`] : []),
     ...keyLines(keys, keysOfOffer(offer).length > maxSingleLines),
-    ...(isOpenEnded
-      ? [`The app gets every key of ${where}. If it needs more than these, add them first.`]
-      : []),
+    ...(isOpenEnded ? ['If the app needs more keys, add them first.'] : []),
   ];
 }
 
@@ -100,8 +103,7 @@ function lacksKeyNames(offer: Offer, { needs = [] }: OfferArguments): boolean {
 export function offerFacts(offer: Offer, args: OfferArguments): CommandReply['offer'] {
   const { id, unplaced, running, former = [] } = offer;
   if (unplaced !== undefined || lacksKeyNames(offer, args)) return undefined;
-  const hasGuess = keysWithButtons(offer).some(({ guess }) => guess === 'open');
-  return { id, hasGuess, mayCopy: running !== undefined || former.length > 0 };
+  return { id, mayCopy: running !== undefined || former.length > 0 };
 }
 
 /** `args.provide` binds the first button to this offer. */
@@ -121,9 +123,7 @@ export function offerCard(offer: Offer, args: OfferArguments, maySee: MaySee = (
       ...doubts,
       ...(isFromGit
         ? []
-        : [
-            'The app can read these values, so continue only if you trust it. Chatelaine can’t confirm that this ExternalSecret came from Git.',
-          ]),
+        : ['This app may not come from Git. Continue only if you trust it with these values.']),
     ],
     actions: withCopyButton(offer, args, offerActions(offer, { ...args, target })),
     details: [
@@ -217,56 +217,31 @@ function offerActions(offer: Offer, args: OfferArguments): readonly Action[] {
   const inTerminal = botCommand('secret new', { ...unbound, source: [...(args.source ?? []), 'KEY=SOURCE'] });
   return [
     { label: 'Provide the values', command: botCommand('secret new', args), style: 'primary' },
-    ...otherSources(keysWithButtons(offer), unbound),
     { ...form, label: 'Change…', inTerminal },
   ];
 }
 
-/** Not every key may get buttons, so the text has the third choice too. */
 function guessLines(offer: Offer): readonly string[] {
-  const keys = keysOfOffer(offer).flatMap(({ id, guess, recipe }) => (guess === 'open' && recipe ? id : []));
-  return keys.length === 0
-    ? []
-    : [
-        `Chatelaine only guesses that any new value works for ${listKeys(keys)}. If a key comes from elsewhere, or protects stored data, say so first.`,
-      ];
-}
-
-const maxKeysWithButtons = 3;
-
-/** A wrong guess does more harm if the value is generated, so those keys come first. */
-function keysWithButtons(offer: Offer): readonly OfferedKey[] {
-  const keys = offer.running || keysOfOffer(offer).length > maxSingleLines ? [] : keysOfOffer(offer);
-  return keys
-    .filter(({ guess, hint }) => guess === 'open' || hint !== undefined)
-    .toSorted((a, b) => Number(a.recipe === undefined) - Number(b.recipe === undefined))
-    .slice(0, maxKeysWithButtons);
-}
-
-/** Each button shows the changed plan. */
-function otherSources(keys: readonly OfferedKey[], args: OfferArguments): readonly Action[] {
-  return keys.flatMap((key) =>
-    sourceButtons(key).map(([label, source]) => ({
-      label,
-      command: botCommand('secret new', { ...args, source: [...(args.source ?? []), `${key.id}=${source}`] }),
-    })),
+  const keys = keysOfOffer(offer).flatMap((key) =>
+    isGeneratedOnGuess(key) && !needsAnswer(key) ? key.id : [],
   );
+  return keys.length === 0 ? [] : [`If stored data depends on ${listKeys(keys)}, change this plan.`];
 }
 
-function sourceButtons({
-  id,
-  kind,
-  recipe,
-  hint,
-  guess,
-}: OfferedKey): readonly (readonly [label: string, source: string])[] {
-  if (hint === 'may-wait' && recipe === undefined) return [[`Enter ${id} later`, 'later']];
-  if (guess !== 'open')
-    return [recipe ? [`Enter ${id} instead`, 'enter'] : [`Generate ${id} instead`, 'generate']];
-  return choicesAfter(recipe ? 'any' : 'elsewhere').map((choice) => [
-    `${id}: ${choiceLabels[choice]}`,
-    locationOfChoice(choice, kind),
-  ]);
+/** No button is highlighted, because the bot can't tell. Each one continues with the accepted offer. */
+export function guessQuestion({ target }: Offer, { id, kind }: OfferedKey, args: OfferArguments): Card {
+  return {
+    state: 'info',
+    title: `Before generating ${listKeys([id])} for ${target}: which of these is true?`,
+    lines: ['If it protects stored data, a new value could make that data unreadable.'],
+    actions: choicesAfter('any').map((choice) => ({
+      label: capitalise(choiceLabels[choice]),
+      command: botCommand('secret new', {
+        ...args,
+        source: [...(args.source ?? []), `${id}=${locationOfChoice(choice, kind)}`],
+      }),
+    })),
+  };
 }
 
 /** `isInCrowd` is set if so many apps began to wait together with this one that Vault may be empty. */

@@ -263,3 +263,12 @@ function isOnlyInVault(key: KeyName, { kind }: KeyReason): boolean {
 export function needsNewApp({ kind, recipe, location }: OfferedKey): boolean {
   return recipe !== undefined && (kind === 'database' || kind === 'data' || location === 'encryption-key');
 }
+
+/** A name such as `APP_SECRET` doesn't say what the key is for. An answer would replace a format that a person chose. */
+export function needsAnswer(key: OfferedKey): boolean {
+  return isGeneratedOnGuess(key) && key.hint === 'likely' && !key.isFormatChosen;
+}
+
+export function isGeneratedOnGuess(key: OfferedKey): boolean {
+  return key.guess === 'open' && key.recipe !== undefined && !needsNewApp(key);
+}

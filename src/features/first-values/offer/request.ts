@@ -10,7 +10,7 @@ import {
   sourceEntry,
 } from '../../../workflows/new-values/request.ts';
 import { type AppSecrets, findApp, mayLackNamedKeys } from '../apps.ts';
-import { needsPolicy, type SourceChoice } from './keys.ts';
+import { needsAnswer, needsPolicy, type SourceChoice } from './keys.ts';
 import { buildOffer, keysOfOffer, type Offer, type OfferContext, type OfferedPath } from './offer.ts';
 
 type OfferRequestContext = OfferContext &
@@ -20,7 +20,7 @@ type OfferRequestContext = OfferContext &
 export interface FoundOffer {
   readonly app: AppSecrets;
   readonly offer: Offer;
-  /** Whether it is the one that the request's button showed. */
+  /** Whether it is the one that the request's button showed, apart from the answers to its questions. */
   readonly isShown: boolean;
 }
 
@@ -36,23 +36,40 @@ export async function findOffer(
   for (const path of app.flatMap(pathsOf))
     permissions.require(actor, 'read', { namespace: secret.namespace, path });
   const sources = new Map(source.map(parseSource));
-  const offer = await buildOffer(context, app, {
-    sources,
-    named: needs,
-    into,
-    isScript: isScript(context),
-  });
+  const build = (entries: readonly string[]): Promise<Offer | undefined> =>
+    buildOffer(context, app, {
+      sources: new Map(entries.map(parseSource)),
+      named: needs,
+      into,
+      isScript: isFromScript(context),
+    });
+  const offer = await build(source);
   if (offer === undefined) return undefined;
   const paths = offer.paths.map((each) => withPermittedAnswers(context, secret, each));
   const guessed = keysOfOffer(offer).filter(
     ({ id, hint, recipe }) => hint === 'weak' && recipe && !sources.has(id),
   );
   for (const { id } of guessed) context.addNote?.('generated-on-guess', id);
+  const shownId = offerToken.exec(provide)?.[1];
   return {
     app,
     offer: settlePaths(context, { ...offer, paths }),
-    isShown: offerToken.exec(provide)?.[1] === offer.id,
+    isShown: shownId === offer.id || (await onlyAddsAnswers(shownId, source, build)),
   };
+}
+
+/** An answer changes the offer's ID, so this takes the answers back, last first, until it finds the offer that was shown. */
+async function onlyAddsAnswers(
+  shownId: string | undefined,
+  source: readonly string[],
+  build: (entries: readonly string[]) => Promise<Offer | undefined>,
+): Promise<boolean> {
+  const [last, rest] = [source.at(-1), source.slice(0, -1)];
+  if (shownId === undefined || last === undefined) return false;
+  const earlier = await build(rest);
+  if (earlier === undefined || keysOfOffer(earlier).find(needsAnswer)?.id !== parseSource(last)[0])
+    return false;
+  return earlier.id === shownId || onlyAddsAnswers(shownId, rest, build);
 }
 
 /** Without the `policy` permission, an answer only decides the source. An encryption key mustn't be left unmarked. */
@@ -71,14 +88,14 @@ function withPermittedAnswers(
   return { ...offered, keys };
 }
 
-function isScript({ actor, replyTo }: OfferRequestContext): boolean {
+export function isFromScript({ actor, replyTo }: OfferRequestContext): boolean {
   return actor.surface !== 'slack' && replyTo?.['prompts'] === undefined;
 }
 
 /** A script gets a warning instead of the question about the path. */
 function settlePaths(context: OfferRequestContext, offer: Offer): Offer {
   const { unplaced, ...settled } = offer;
-  if (unplaced === undefined || !isScript(context)) return offer;
+  if (unplaced === undefined || !isFromScript(context)) return offer;
   context.addNote?.('path-guessed', ...unplaced.keys);
   return settled;
 }

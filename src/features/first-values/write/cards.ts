@@ -38,8 +38,12 @@ export function firstValuesCard(state: FirstValuesState, status: OperationStatus
   if (stoppedWait !== undefined) return stoppedWait;
   const card = progressCard(state, status);
   if (state.byHand === undefined || state.byHand.hasWritten) return card;
+  const writes = state.paths
+    .filter(({ keys }) => enteredKeys(keys).length > 0)
+    .map((each) => ({ path: each.path, keys: keysOfCommand(each).map(({ name }) => name) }));
+  const help = [commandHelp(state.byHand.command), withoutCliLine(state.mount, writes)];
   return withAnswerButtons(
-    card,
+    status.phase === 'working' ? { ...card, details: [...help, ...(card.details ?? [])] } : card,
     state,
     status,
     keysQuestion(enteredWrites(state).flatMap(({ keys }) => keys)),
@@ -85,7 +89,7 @@ function isUnwritten({ paths, byHand }: FirstValuesState): boolean {
 }
 
 function commandLines(state: FirstValuesState): readonly Text[] {
-  const { byHand, paths, mount } = state;
+  const { byHand, paths } = state;
   if (byHand === undefined || byHand.hasWritten) return [];
   const { command, until } = byHand;
   const generated = (isLocal: boolean): readonly string[] =>
@@ -94,19 +98,13 @@ function commandLines(state: FirstValuesState): readonly Text[] {
       .flatMap(({ keys }) => keys.flatMap(({ id, recipe }) => (recipe ? id : [])));
   const [local, later] = [generated(true), generated(false)];
   return [
-    `Run this command with your own Vault login. ${commandHelp(command)}`,
+    'Run this command with your own Vault login:',
     [parseShellCommand(command) ?? { code: command }],
     ...paths.flatMap(({ keys }) => enteredKeys(keys).map((key) => `• ${key.id}: ${describeSource(key)}`)),
     ...(local.length === 0
       ? []
       : [`It also generates ${listKeys(local)}, so that the app gets all its keys at once.`]),
     ...(later.length === 0 ? [] : [`Chatelaine will then generate ${listKeys(later)}.`]),
-    withoutCliLine(
-      mount,
-      paths
-        .filter(({ keys }) => enteredKeys(keys).length > 0)
-        .map((each) => ({ path: each.path, keys: keysOfCommand(each).map(({ name }) => name) })),
-    ),
     ['This request expires ', { time: until }, '.'],
   ];
 }

@@ -58,7 +58,8 @@ export async function answerAction(
 }
 
 /** The answers to the questions about first values. They aren't red, because neither answer is the risky one. */
-const answerFlag = / --(?:old-data|no-old-data|checked)(?= |$)/;
+const answerFlag =
+  / --(?:old-data|no-old-data|checked|source \S+=(?:vault-only|shared|external|encryption-key))(?= |$)/;
 
 async function runButton(
   context: SlackContext,

@@ -41,7 +41,7 @@ export async function firstValues(loop: Loop): Promise<void> {
   }));
   await pushApps(loop, { notebook: appFiles('notebook', { script, externalSecret: { data } }) });
   const offer = await about('needs 2 values');
-  expect(offer.text).not.toMatch(/came from Git/);
+  expect(offer.text).not.toMatch(/come from Git/);
   await untilWaitingForSecret(loop, 'notebook');
   await alerts.press(offer, 'Provide the values');
   await alerts.press(await about('a new installation'), 'It is a new installation');

@@ -57,18 +57,18 @@ test('a workload’s name only makes a script generate a token, with a warning',
 });
 
 test('a suggestion records no location', async () => {
-  const { provide, harness } = open('APP_SECRET');
-  await provide();
+  const { offer, harness } = open('APP_SECRET');
+  await harness.ask(`${(await offer()).actions[0].command.line} --confirm`);
   expect((await harness.ask(`secret rotate ${app} APP_SECRET`)).title).toContain('which of these is true?');
 });
 
 test.each([
-  ['SECRET_KEY', 'SECRET_KEY: any', true],
-  ['JWT_SIGNING_KEY', 'JWT_SIGNING_KEY: any', true],
-  ['APP_SECRET', 'APP_SECRET: it comes', false],
-])('%s has a button for the other source', async (key, label, isGenerated) => {
+  ['SECRET_KEY', 'vault-only', true],
+  ['JWT_SIGNING_KEY', 'vault-only', true],
+  ['APP_SECRET', 'external', false],
+])('%s gets the other source as %s', async (key, location, isGenerated) => {
   const { offer, press, stored } = open(key, 'shop', { page: true });
-  const result = await press(await press(await offer(), label), 'Provide');
+  const result = await press(await offer(`--source ${key}=${location}`), 'Provide');
   expect(wordsOf(result)).not.toContain('plan has changed');
   expect(stored() !== undefined).toBe(isGenerated);
 });
@@ -113,7 +113,7 @@ describe('entering a token later', () => {
       page: true,
     });
     const todo = async () => wordsOf(await harness.ask(`secret todo ${app}`));
-    const result = await press(await press(await offer(), `Enter ${key} later`), 'Provide');
+    const result = await press(await offer(`--source ${key}=later`), 'Provide');
     expect(result).toMatchObject({ state: 'warning', title: expect.stringContaining('still have to enter') });
     expect((await metadata()).custom['chatelaine-recipes']).not.toContain(key);
     expect((await harness.ask(`secret status ${app}`)).state).toBe('warning');
@@ -144,17 +144,33 @@ describe('entering a token later', () => {
 describe('a guess', () => {
   const labelsOf = ({ actions }) => actions.map(({ label }) => label);
 
-  test.each(['APP_SECRET', 'JWT_SECRET'])('about %s has the three choices', async (key) => {
-    expect(labelsOf(await open(key).offer()).slice(1, -1)).toEqual([
-      `${key}: any new value works, even with old data`,
-      `${key}: it comes from elsewhere`,
-      `${key}: it protects stored data`,
-    ]);
+  test('is asked about after the offer, one key at a time', async () => {
+    const { offer, press, harness, metadata } = open('APP_SECRET HMAC_KEY JWT_SECRET');
+    expect(labelsOf(await offer())).toEqual(['Provide the values', 'Change…']);
+    const first = await press(await offer(), 'Provide');
+    expect(first.title).toContain('generating APP_SECRET for');
+    const second = await press(first, 'Any');
+    expect(second.title).toContain('generating HMAC_KEY for');
+    expectUntouched(harness);
+    await press(second, 'Any');
+    expect((await metadata()).custom['chatelaine-locations']).toMatch(
+      /APP_SECRET=vault-only.*HMAC_KEY=vault-only/,
+    );
   });
 
-  test('names the third choice for a key without buttons too', async () => {
-    const offer = await open('A_SECRET B_SECRET C_SECRET D_SECRET').offer();
-    expect(wordsOf(offer)).toMatch(/D_SECRET\. If a key .* protects stored data/);
+  test.each(['--source WIDGET=vault-only', '--source WIDGET=hex --source APP_SECRET=vault-only'])(
+    'doesn’t let %s change an accepted offer',
+    async (flags) => {
+      const { offer, harness } = open('APP_SECRET WIDGET');
+      const { line } = (await offer()).actions[0].command;
+      expect(wordsOf(await harness.ask(`${line} ${flags}`))).toContain('The plan has changed');
+    },
+  );
+
+  test('is no question for a script', async () => {
+    const { inScript, press, stored } = open('APP_SECRET');
+    await press(await inScript('--source APP_SECRET=generate'), 'Provide', shell);
+    expect(stored()).toHaveProperty('APP_SECRET');
   });
 
   test('isn’t made about a key that the table knows', async () => {
@@ -162,10 +178,8 @@ describe('a guess', () => {
   });
 
   test('is corrected with one press, and no later command asks again', async () => {
-    const { offer, press, harness, stored } = open('APP_SECRET');
-    const corrected = await press(await offer(), 'APP_SECRET: it protects');
-    expect(labelsOf(corrected)).toHaveLength(2);
-    await press(await press(corrected, 'Provide'), 'No, it is new');
+    const { provide, press, harness, stored } = open('APP_SECRET');
+    await press(await press(await provide(), 'It protects'), 'No, it is new');
     expect(stored()).toHaveProperty('APP_SECRET');
     expect(wordsOf(await harness.ask(`secret rotate ${app} APP_SECRET`))).toContain(
       'marked as an encryption key',
@@ -188,12 +202,6 @@ describe('a guess', () => {
     const state = { target: app, paths: [{ path: app, keys: [{ guess: 'answered' }] }] };
     checkFirstValues({ state, permissions: { require }, actor: mediaPerson });
     expect(require).toHaveBeenCalledWith(mediaPerson, 'policy', { namespace: 'home', path: app });
-  });
-
-  test('can be confirmed beside another one', async () => {
-    const { offer, press, metadata } = open('APP_SECRET JWT_SECRET');
-    await press(await press(await offer(), 'APP_SECRET: any'), 'Provide');
-    expect((await metadata()).custom['chatelaine-locations']).toContain('APP_SECRET=vault-only');
   });
 
   test('replaces a weaker location that is recorded', async () => {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
+import { tokenOfKeys } from '../../../../src/workflows/new-values/request.ts';
 import { externalSecret, objectName, workload } from '../../../support/fake-cluster.ts';
 import { canary, grant, mediaPerson, shownText } from '../../../support/harness.ts';
 import { expectUntouched, wordsOf } from '../../../support/read-card.ts';
@@ -14,14 +15,11 @@ test('the offer has one line for each key, and changes nothing', async () => {
       • JWT_SECRET: will be generated
       • OPENAI_API_KEY: get one from OpenAI
       • DB_USER: a setting, which you enter
-      Chatelaine only guesses that any new value works for JWT_SECRET. If a key comes from elsewhere, or protects stored data, say so first.
+      If stored data depends on JWT_SECRET, change this plan.
       Only the namespace home reads this path.
       Nothing is written until someone with permission asks for it.
       For more information, see docs/first-values.md.
       Provide the values: /secret new home/notebook --provide ID
-      JWT_SECRET: any new value works, even with old data: /secret new home/notebook --source JWT_SECRET=vault-only
-      JWT_SECRET: it comes from elsewhere: /secret new home/notebook --source JWT_SECRET=shared
-      JWT_SECRET: it protects stored data: /secret new home/notebook --source JWT_SECRET=encryption-key
       Change…: /secret new home/notebook --source KEY=SOURCE
       Request ID
     "
@@ -47,12 +45,14 @@ describe('the key names', () => {
     const secret = { templateInputs: ['SESSION_SECRET'], templateKeys: ['OTHER'], isPlain: undefined };
     const text = wordsOf(await openNewApp([app], { secret }).offer());
     expect(text).toContain('• SESSION_SECRET');
-    expect(text).not.toContain('If it needs more');
+    expect(text).not.toContain('If the app needs more');
   });
 
   test('come from the workloads for a bare extract', async () => {
     const pods = { references: [{ use: 'env', keys: ['SESSION_SECRET'] }] };
-    expect(wordsOf(await openNewApp([app], { pods }).offer())).toMatch(/• SESSION_SECRET.*If it needs more/s);
+    expect(wordsOf(await openNewApp([app], { pods }).offer())).toMatch(
+      /• SESSION_SECRET.*If the app needs more/s,
+    );
   });
 
   test('are asked for if nothing has them', async () => {
@@ -229,4 +229,24 @@ test('keys can’t be combined with the flags for first values', async () => {
   expect(wordsOf(await harness.ask(`secret new ${app} SESSION_SECRET --old-data`))).toContain(
     'can’t be combined',
   );
+});
+
+describe('an alert’s button', () => {
+  const flag = `--provide ${tokenOfKeys(['SESSION_SECRET'])}`;
+
+  test('writes the key that the alert names', async () => {
+    const { offer, stored } = openNewApp(['#SESSION_SECRET']);
+    await offer(flag);
+    expect(stored()).toHaveProperty('SESSION_SECRET');
+  });
+
+  test.each([
+    ['another key is missing', ['#SESSION_SECRET', '#JWT_SECRET']],
+    ['the app may need more keys', [app]],
+  ])('shows the offer if %s', async (_, reads) => {
+    const pods = { references: [{ use: 'env', keys: ['SESSION_SECRET'] }] };
+    const { offer, harness } = openNewApp(reads, { pods });
+    expect(labels(await offer(flag))).toEqual(['Provide the values', 'Change…']);
+    expectUntouched(harness);
+  });
 });

@@ -47,7 +47,7 @@ test('a value that Vault lacks can be provided from the alert', async () => {
   world.cluster.failed = [failing('media/jellyfin', { lacksValue: true })];
   await saying('Vault has no value for api-key, “token”, which media/jellyfin needs');
   expect(world.messages[0]?.cards.at(-1)?.actions?.map(({ command }) => command)).toEqual([
-    'secret new media/jellyfin',
+    'secret new media/jellyfin --provide b8026778146e',
     'secret set media/jellyfin api-key token',
     'secret status media/jellyfin',
   ]);

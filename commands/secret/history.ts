@@ -142,9 +142,7 @@ export function versionTimeline(metadata: SecretMetadata, isBeingChecked: boolea
         ` ${change === undefined ? 'wrote it' : describeAction(change)}`,
         record === undefined ? '.' : ` (request ID ${record.operation}).`,
         ...(state === 'live' ? [] : [` This version was ${state}.`]),
-        ...(version === verified && state === 'live'
-          ? [' This is the last version that reached the apps.']
-          : []),
+        ...(version === verified && state === 'live' ? [' This is the last delivered version.'] : []),
       ];
       if (change === undefined) return [entry];
       return [entry, outcomeLine(change, evidenceOfChange(metadata, version), isBeingChecked && index === 0)];

@@ -165,12 +165,17 @@ function keyLines({ id, check, issuer, evidence, warnings }: KeyOverview): reado
   const missing = [check, issuer]
     .flatMap((each) => each?.missing ?? [])
     .map(({ field }) => fieldNames[field]);
+  // The ID already ends in the key's name.
+  const reasons = evidence
+    .filter(({ code }) => code !== 'classified')
+    .map((each) =>
+      each.code === 'variable' && id.endsWith(`/${each.name}`)
+        ? `used by ${each.workload}`
+        : describeEvidence(each),
+    );
   return [
     `  ${id}${check === undefined ? '' : `: ${describeLogin(check)}`}`,
-    `    ${evidence
-      .filter(({ code }) => code !== 'classified')
-      .map(describeEvidence)
-      .join('; ')}`,
+    `    ${reasons.join('; ')}`,
     ...(missing.length === 0 ? [] : [`    init would ask for the ${listInProse([...new Set(missing)])}.`]),
     ...warnings.map((each) => `    ${describeWarning(each)}`),
   ];

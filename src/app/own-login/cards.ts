@@ -43,7 +43,7 @@ export function withAccess(card: Card, assumed: Assumptions, isAsked: boolean): 
   const alias = isSameVault(address, store.server) ? '' : ` (${nameOfStore(store)} in the cluster)`;
   const fields = [
     ...(card.fields ?? []),
-    { label: 'Context', value: `${context} (other clusters and their bots aren’t checked)` },
+    { label: 'Context', value: `${context} (other clusters aren’t checked)` },
     { label: 'Vault', value: `${nameOfStore({ ...store, server: address })}${alias}, with your own login` },
   ];
   return withMoreLines({ ...card, fields }, describeLimits(assumed));

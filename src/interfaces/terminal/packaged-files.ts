@@ -30,9 +30,7 @@ export function trackPackagedFiles(packageRoot: string): PackagedFiles {
         .map((path) => `  ${path}\n`)
         .join('');
       for (const path of found) noted.add(path);
-      return lines === ''
-        ? ''
-        : `\nChatelaine’s files that are mentioned above (to print one, run chatelaine docs FILE):\n${lines}`;
+      return lines === '' ? '' : `\nTo read these, run chatelaine docs FILE:\n${lines}`;
     },
   };
 }

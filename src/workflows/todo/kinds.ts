@@ -140,7 +140,7 @@ const rows = {
     label: 'rotation undone',
     find: findUndoneKeys,
     describe: (what, { version, isSetInApp }) =>
-      `Replace ${what}: its rotation to v${version} was undone.${isSetInApp ? '' : ' Fix the cause first.'}`,
+      `The rotation of ${what} to v${version} was undone. ${isSetInApp ? 'Replace it' : 'Fix the cause, and rotate it again'}.`,
   },
   'leaked-versions': {
     label: 'leaked version readable',

@@ -99,9 +99,7 @@ test('a version that was verified before staging was added is not trusted there'
 
   expect((await ask(world, '/secret sync media/jellyfin')).state).toBe('success');
   expect(appState(world.staging)).toMatchObject({ synced: true, restarts: 1 });
-  expect((await ask(world, '/secret history media/jellyfin')).text).toMatch(
-    /v8: .*last version that reached the apps/,
-  );
+  expect((await ask(world, '/secret history media/jellyfin')).text).toMatch(/v8: .*last delivered version/);
 });
 
 test('an unread path is found in the Vault of another cluster', async () => {

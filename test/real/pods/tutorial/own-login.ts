@@ -122,7 +122,7 @@ export async function prepareOwnLogin(
       const [inPod] = /kubectl exec .*chatelaine\.js/.exec(refusal) ?? expect.fail(refusal);
       expect
         .soft(await person.type(`${inPod} secret history ${healthy.id}`))
-        .toMatch(/v2: .*TOKEN.*last version that reached the apps/);
+        .toMatch(/v2: .*TOKEN.*last delivered version/);
     },
   };
 }

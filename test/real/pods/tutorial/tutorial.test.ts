@@ -130,9 +130,7 @@ test('the tutorial leads to a green doctor, and to rotations that five real serv
   await ownLogin.withTheBot(person);
 
   const history = () => ask(`/secret history ${web.id}`);
-  await expect
-    .poll(history, { interval: 3_000, timeout: 180_000 })
-    .toMatch(/v2: .*last version that reached the apps/);
+  await expect.poll(history, { interval: 3_000, timeout: 180_000 }).toMatch(/v2: .*last delivered version/);
 });
 
 async function replaceLeaked(chat: Chat, vault: Vault, secrets: readonly ProvableSecret[]): Promise<void> {

@@ -17,7 +17,7 @@ test('shows the action, the keys, who asked, the reason and the outcome', async 
   const harness = openHarness();
   await harness.ask(`secret rotate ${path} --reason laptop lost, again`);
   expect((await timeline(harness)).slice(0, 3)).toEqual([
-    '● v8: U0ADMIN rotated api-key. This is the last version that reached the apps.',
+    '● v8: U0ADMIN rotated api-key. This is the last delivered version.',
     '│ Verified in the cluster. Reason: “laptop lost, again”.',
     '○ v7: an unknown author wrote it.',
   ]);

@@ -140,7 +140,10 @@ function candidateButtons(
   return keyButtons(command, rawArgs, error);
 }
 
-/** Returns a button for each key if the user named none and the secret has only a few, or one that corrects a typo. */
+/** A message shows no more buttons than this. */
+const maxKeyButtons = 10;
+
+/** Lets a user who named no key choose one, or returns a button that corrects a typo. */
 function keyButtons(
   command: Command,
   rawArgs: RawArguments,
@@ -154,7 +157,8 @@ function keyButtons(
     return error.code === 'no-such-property'
       ? correctionButton(command, rawArgs, typed, candidates)
       : undefined;
-  if (candidates.length > maxChoices) return undefined;
+  if (candidates.length > maxKeyButtons)
+    return [{ label: 'Choose a key…', command: typedCommand(command, rawArgs), opensForm: true }];
   return candidates.map((each) => ({
     label: each,
     command: typedCommand(command, { ...rawArgs, properties: [each] }),

@@ -191,9 +191,15 @@ test('a question about many keys has the caution of the last one too', async () 
   expect(wordsOf(card)).toContain('DATABASE_URL looks like a file');
 });
 
-test('a rotation without a key names every key, and has no identical buttons', async () => {
+test('a rotation without a key offers every key', async () => {
   const keys = [...'ABCDEFGH'].map((each) => `KEY_${each}`);
   const card = await openWithKeys(app, keys).ask(`secret rotate ${app}`);
   expect(wordsOf(card)).toContain(keys.join(', '));
-  expect((card.actions ?? []).map(({ label }) => label)).not.toContain('Rotate');
+  expect(card.actions.map(({ label }) => label)).toEqual(keys);
+});
+
+test('a rotation without a key offers the form if there are too many for buttons', async () => {
+  const keys = [...'ABCDEFGHIJK'].map((each) => `KEY_${each}`);
+  const card = await openWithKeys(app, keys).ask(`secret rotate ${app}`);
+  expect(card.actions).toMatchObject([{ opensForm: true, command: { args: { target: app } } }]);
 });

@@ -3,7 +3,7 @@
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { closeByPerson } from '../../../src/core/evidence.ts';
-import { namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
+import { type KeyName, namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
 import type { PlanStep } from '../../../src/core/plan.ts';
 import { otherVaultName, shownVaultName } from '../../../src/core/ports/fleet.ts';
 import { credentialsPath } from '../../../src/core/ports/vault.ts';
@@ -158,11 +158,15 @@ async function findInPath(
   if (stored === undefined) return [];
   const open = openLeaksIn(memory, path);
   const current = previewHistory(stored, openLeaksPatch(stored, open));
-  const only = keys && resolveLeakedKeys(mount, path, keys, reportedKeys(current));
+  const namedAmong = (all: readonly KeyName[]): LeakScope['keys'] =>
+    keys && resolveLeakedKeys(mount, path, keys, all);
+  const only = namedAmong(reportedKeys(current));
   const record = orphaned.find((each) => each.record.path === path)?.record;
   const leftover = record && findLeftoverReport(record, current);
   const latest = latestLeakReport(current, only);
-  const isLatest = leftover?.keys.every((key) => isAmong(keys, key) && leftover.at >= (latest?.at ?? ''));
+  const isLatest = leftover?.keys.every(
+    (key) => isAmong(namedAmong(leftover.keys), key) && leftover.at >= (latest?.at ?? ''),
+  );
   const report = isLatest ? leftover : latest;
   if (report === undefined) return [];
   const isUnclear = report.keys.some((key) => hasNamesake(secretSync.readersOf(path), path, key));

@@ -90,12 +90,16 @@ export function withMoreLines(card: Card, lines: readonly Text[]): Card {
   return { ...card, lines: [...(card.lines ?? []), ...lines] };
 }
 
-export function guidedPlan({ rawArgs }: Typed, card: Card, assumption: KeyAssumption | undefined): Card {
-  const assumed = assumption?.how === 'generate' ? assumption.lines : [];
+/** What the person has to check or fetch comes before the plan's other notes. */
+export function withAssumptionFirst(card: Card, assumption: KeyAssumption | undefined): Card {
+  return { ...card, lines: [...(assumption?.lines ?? []), ...(card.lines ?? [])] };
+}
+
+export function guidedPlan({ rawArgs }: Typed, card: Card): Card {
   return {
     ...card,
     title: `Plan for ${String(rawArgs['target'] ?? 'the leak')}`,
-    lines: [...assumed, ...(card.lines ?? []).filter((line) => line !== unchangedLine)],
+    lines: card.lines?.filter((line) => line !== unchangedLine),
   };
 }
 
@@ -130,11 +134,6 @@ export function withEffect(action: Action): Action {
 export function withSourceHint(offer: Card): Card {
   const hint = 'To choose differently for a key, add --source KEY=generate or --source KEY=enter.';
   return withMoreLines({ ...offer, actions: [] }, [hint]);
-}
-
-export function sourceCard({ keys, lines, revokeAt }: KeyAssumption): Card {
-  const source = revokeAt === undefined ? 'you' : 'its vendor';
-  return { state: 'waiting', title: `${keys.join(', ')} has to come from ${source}`, lines };
 }
 
 export function revocationCard({ keys, revokeAt }: KeyAssumption): Card {

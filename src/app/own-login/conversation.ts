@@ -21,7 +21,7 @@ import {
   refusedAnswer,
   restOfResult,
   revocationCard,
-  sourceCard,
+  withAssumptionFirst,
   withEffect,
   withMoreLines,
   withSourceHint,
@@ -222,10 +222,10 @@ async function askAboutPlan(
   id: string,
 ): Promise<CommandReply> {
   const { questions, assumption, isGuided } = conversation;
-  const card = isGuided && !isPreview(answer) ? guidedPlan(request, answer.card, assumption) : answer.card;
+  const plan = isGuided && !isPreview(answer) ? guidedPlan(request, answer.card) : answer.card;
+  const card = withAssumptionFirst(plan, assumption);
   await conversation.confirmVault();
   const choices = showWithoutChoices(conversation, card);
-  if (assumption?.how === 'enter') questions.show(sourceCard(assumption));
   const action = await chooseAmong(conversation, request, answer, choices);
   if (action === undefined) return declinedAnswer(request);
   if (action.command.args['plan'] !== id) return follow(conversation, request, action);

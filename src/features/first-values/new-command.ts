@@ -30,7 +30,7 @@ import {
   oldDataQuestion,
   ownershipQuestion,
 } from './offer/cards.ts';
-import { needsAnswer, needsNewApp, type OfferedKey } from './offer/keys.ts';
+import { isUnaskedGuess, needsAnswer, needsNewApp, type OfferedKey } from './offer/keys.ts';
 import { keysOfOffer } from './offer/offer.ts';
 import { type FoundOffer, findOffer, isFromScript } from './offer/request.ts';
 import { type ProvideContext, provideValues } from './write/start.ts';
@@ -113,7 +113,8 @@ function mustBeSeen({ app, offer: { isFromGit, unplaced, similar, running, paths
   const mayLackMore = paths.some(
     ({ keys, isOpenEnded }) => keys.length === 0 || (isOpenEnded && app.some(hasNeverSynced)),
   );
-  return !isFromGit || mayLackMore || (unplaced ?? similar ?? running) !== undefined;
+  const hasGuess = paths.some(({ keys }) => keys.some(isUnaskedGuess));
+  return !isFromGit || mayLackMore || hasGuess || (unplaced ?? similar ?? running) !== undefined;
 }
 
 /**

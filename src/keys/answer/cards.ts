@@ -115,7 +115,7 @@ export function locationQuestion(named: NamedKeys, asked: readonly AskedKey[], r
     title: `Before rotating ${listKeys(all.properties)} in ${named.target}: which of these is true?`,
     lines: [
       ...new Set([...reasons, ...asked.flatMap(cautionsOf).map(describeKeyReason)]),
-      'If you choose “any new value works”, the rotation goes ahead.',
+      'If you choose “any new value works”, the rotation goes ahead. A wrong answer can lock the app out or make its data unreadable.',
     ],
     details: [saved, ...locationWarnings, ...formatLines(asked)],
     actions: [

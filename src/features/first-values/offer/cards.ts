@@ -13,7 +13,7 @@ import { namespaceOf } from '../../../core/names/names.ts';
 import { count, listInProse, listKeys, nameKeys, plural } from '../../../core/text.ts';
 import { choiceLabels, choicesAfter, locationOfChoice } from '../../../keys/answer/choices.ts';
 import { describeSimilarKey } from '../../../keys/selection/missing.ts';
-import { isGeneratedOnGuess, needsAnswer, needsNewApp, type OfferedKey } from './keys.ts';
+import { isUnaskedGuess, needsNewApp, type OfferedKey } from './keys.ts';
 import { keysOfOffer, type Offer, type OfferedPath } from './offer.ts';
 
 /** The arguments that every button of an offer repeats. */
@@ -222,10 +222,10 @@ function offerActions(offer: Offer, args: OfferArguments): readonly Action[] {
 }
 
 function guessLines(offer: Offer): readonly string[] {
-  const keys = keysOfOffer(offer).flatMap((key) =>
-    isGeneratedOnGuess(key) && !needsAnswer(key) ? key.id : [],
-  );
-  return keys.length === 0 ? [] : [`If stored data depends on ${listKeys(keys)}, change this plan.`];
+  const keys = keysOfOffer(offer).flatMap((key) => (isUnaskedGuess(key) ? key.id : []));
+  return keys.length === 0
+    ? []
+    : [`If stored data depends on ${listKeys(keys)}, enter the old value instead.`];
 }
 
 /** No button is highlighted, because the bot can't tell. Each one continues with the accepted offer. */
@@ -238,6 +238,8 @@ export function guessQuestion({ target }: Offer, { id, kind }: OfferedKey, args:
       label: capitalise(choiceLabels[choice]),
       command: botCommand('secret new', {
         ...args,
+        // An earlier answer about old data didn't cover this key.
+        ...(choice === 'data' && { oldData: undefined }),
         source: [...(args.source ?? []), `${id}=${locationOfChoice(choice, kind)}`],
       }),
     })),

@@ -269,6 +269,11 @@ export function needsAnswer(key: OfferedKey): boolean {
   return isGeneratedOnGuess(key) && key.hint === 'likely' && !key.isFormatChosen;
 }
 
-export function isGeneratedOnGuess(key: OfferedKey): boolean {
+/** Only the offer warns about such a key. */
+export function isUnaskedGuess(key: OfferedKey): boolean {
+  return isGeneratedOnGuess(key) && !needsAnswer(key);
+}
+
+function isGeneratedOnGuess(key: OfferedKey): boolean {
   return key.guess === 'open' && key.recipe !== undefined && !needsNewApp(key);
 }

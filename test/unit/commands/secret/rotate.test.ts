@@ -128,7 +128,7 @@ describe('secret rotate', () => {
     expect(shownText(asked)).toMatchInlineSnapshot(`
       "· Before rotating “token” in media/sonarr: which of these is true?
         Chatelaine can’t tell what token is, and a new value could break the app if another system or stored data depends on the old one.
-        If you choose “any new value works”, the rotation goes ahead.
+        If you choose “any new value works”, the rotation goes ahead. A wrong answer can lock the app out or make its data unreadable.
         Nothing has changed yet. Your answer will be saved with the secret.
         It is safe to rotate a value that is stored only in Vault, such as an app’s own API key. But if a database or another system also stores the value, a rotation would lock the app out.
         Never rotate a value that the app uses to encrypt data, or that it only reads during setup. The app’s data could become unreadable.

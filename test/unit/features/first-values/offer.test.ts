@@ -15,7 +15,7 @@ test('the offer has one line for each key, and changes nothing', async () => {
       • JWT_SECRET: will be generated
       • OPENAI_API_KEY: get one from OpenAI
       • DB_USER: a setting, which you enter
-      If stored data depends on JWT_SECRET, change this plan.
+      If stored data depends on JWT_SECRET, enter the old value instead.
       Only the namespace home reads this path.
       Nothing is written until someone with permission asks for it.
       For more information, see docs/first-values.md.

@@ -1,7 +1,7 @@
 /** Tells whether a commit contains a wanted commit. */
 
 import type { Call } from './async/call.ts';
-import { isRecoverable } from './async/interruption.ts';
+import { attempt } from './async/interruption.ts';
 import type { CommitId } from './names/names.ts';
 
 interface WantedCommit {
@@ -22,13 +22,10 @@ export function commitMatcher(
     if (commit === undefined) return false;
     const known = answers.get(commit);
     if (known !== undefined || isDescendant === undefined) return known ?? false;
-    try {
+    return attempt(call, async () => {
       const contains = await isDescendant(commit, call);
       answers.set(commit, contains);
       return contains;
-    } catch (error) {
-      if (!isRecoverable(error, call)) throw error;
-      return false;
-    }
+    }).recover(() => false);
   };
 }

@@ -1,7 +1,7 @@
 /** Takes a change through the gate, just before its effects. */
 
 import type { Call } from '../core/async/call.ts';
-import { isRecoverable } from '../core/async/interruption.ts';
+import { attempt } from '../core/async/interruption.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { VaultPath } from '../core/names/names.ts';
 import { isPermitted, type Permit } from '../core/permit.ts';
@@ -36,12 +36,9 @@ async function hasMoved({ vault, call }: Reader, permit: Permit, { writes }: Gat
   const moved = [...permit.versions].map(async ([path, checked]) => {
     const isWritten = writes.some((each) => each.path === path && each.version === checked + 1);
     const expected = checked + Number(isWritten);
-    try {
-      return (await vault.metadata(path, call)).currentVersion !== expected;
-    } catch (error) {
-      if (!isRecoverable(error, call)) throw error;
-      return expected > 0 || !isKnownError(error, 'vault-missing');
-    }
+    return attempt(call, async () => (await vault.metadata(path, call)).currentVersion !== expected).recover(
+      (error) => expected > 0 || !isKnownError(error, 'vault-missing'),
+    );
   });
   return (await Promise.all(moved)).includes(true);
 }

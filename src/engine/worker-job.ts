@@ -1,7 +1,7 @@
 /** Runs one of the worker's Jobs from a step, and outlasts short outages while doing so. */
 
 import type { Call } from '../core/async/call.ts';
-import { isRecoverable, isRecoverableOrFrozen } from '../core/async/interruption.ts';
+import { attempt, isRecoverableOrFrozen } from '../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../core/async/retry.ts';
 import { isTransient } from '../core/errors.ts';
 import type { VaultPath } from '../core/names/names.ts';
@@ -51,10 +51,9 @@ export async function versionAfterJob(
   context: Pick<StepContext<never>, 'vault' | 'clock' | 'call'>,
   path: VaultPath,
 ): Promise<number | undefined> {
-  try {
-    return (await despiteOutage(context, () => context.vault.metadata(path, context.call))).currentVersion;
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    return undefined;
-  }
+  return attempt(
+    context.call,
+    async () =>
+      (await despiteOutage(context, () => context.vault.metadata(path, context.call))).currentVersion,
+  ).recover(() => undefined);
 }

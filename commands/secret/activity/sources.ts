@@ -1,7 +1,7 @@
 /** Reads the new versions, role rotations, certificate renewals and secret removals for `secret activity`. */
 
 import pLimit from 'p-limit';
-import { isRecoverable } from '../../../src/core/async/interruption.ts';
+import { attempt } from '../../../src/core/async/interruption.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { formatObjectName, namespaceOf } from '../../../src/core/names/names.ts';
 import type { Certificate } from '../../../src/core/ports/certificates.ts';
@@ -83,7 +83,7 @@ export async function issuedCertificates(
 
 async function issuedInView(context: CommandContext, from: number): Promise<CertificateActivity> {
   const { certificates, permissions, actor, call } = context;
-  try {
+  return attempt(call, async () => {
     const list = await certificates.list(call);
     const recent = (list.state === 'installed' ? list.certificates : [])
       .filter(({ namespace }) => permissions.allows(actor, 'read', { namespace }))
@@ -95,11 +95,10 @@ async function issuedInView(context: CommandContext, from: number): Promise<Cert
       what: `issued the certificate ${formatObjectName(each)}`,
     }));
     return { entries, isComplete: true };
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
+  }).recover((error) => {
     const note = `Couldn’t check certificates: ${error.problem}.`;
     return { entries: [], note, isComplete: isKnownError(error, 'kubernetes-denied') };
-  }
+  });
 }
 
 /**

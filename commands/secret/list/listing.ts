@@ -4,7 +4,7 @@ import { type AppSurvey, surveyApps } from '../../../src/changes/apps/survey.ts'
 import { findUnmet } from '../../../src/changes/apps/unmet.ts';
 import { mayHideEmptiedLine } from '../../../src/changes/references/compare.ts';
 import { type Call, within } from '../../../src/core/async/call.ts';
-import { isRecoverable } from '../../../src/core/async/interruption.ts';
+import { attempt } from '../../../src/core/async/interruption.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import type { SyncedSecret, SyncFailure } from '../../../src/core/ports/secret-sync.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
@@ -123,8 +123,7 @@ async function readFromCaches(
   const source = workSourceOf(context);
   const gaps: string[] = [];
   const readFailures = (call: Call): Promise<readonly SyncFailure[]> =>
-    within(call, briefWaitMs, 'reading Events', source.readFailures).catch((error: unknown) => {
-      if (!isRecoverable(error, call)) throw error;
+    attempt(call, () => within(call, briefWaitMs, 'reading Events', source.readFailures)).recover((error) => {
       gaps.push(`Couldn’t check why syncs fail: ${error.problem}.`);
       return [];
     });

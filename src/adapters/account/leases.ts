@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { shell } from '../../core/cards/shell-command.ts';
 import type { Clock } from '../../core/clock.ts';
 import { checkClock } from '../../core/ports/clock-skew.ts';
@@ -28,7 +28,7 @@ export async function inspectLeases(
     spec: { holderIdentity: name },
   };
   const before = clock.now();
-  try {
+  return attempt(call, async () => {
     const answer = await api.tryLease({ kind: 'Lease', namespace }, body, call);
     const theirs = Date.parse(CreatedObject.safeParse(answer).data?.metadata.creationTimestamp ?? '');
     return [
@@ -38,16 +38,13 @@ export async function inspectLeases(
         : [checkClock(findings, 'the API server', { server: theirs, before, after: clock.now() })]),
       otherLeaseWriters(namespace),
     ];
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return [
-      findings.error(
-        `the bot can’t write Leases in the ${namespace} namespace, so it can’t start any operation`,
-        error.problem,
-        reinstallCommand(namespace),
-      ),
-    ];
-  }
+  }).recover((error) => [
+    findings.error(
+      `the bot can’t write Leases in the ${namespace} namespace, so it can’t start any operation`,
+      error.problem,
+      reinstallCommand(namespace),
+    ),
+  ]);
 }
 
 /**

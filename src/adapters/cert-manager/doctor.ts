@@ -1,6 +1,6 @@
 /** Doctor checks for cert-manager. */
 
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { shell } from '../../core/cards/shell-command.ts';
 import type { Clock } from '../../core/clock.ts';
@@ -16,7 +16,7 @@ export function createCertificatesCheck(certificates: Certificates, clock: Clock
   return {
     area: 'Certificates',
     async inspect(call) {
-      try {
+      return attempt(call, async () => {
         const list = await certificates.list(call);
         if (list.state === 'not-installed') {
           return [
@@ -41,10 +41,7 @@ export function createCertificatesCheck(certificates: Certificates, clock: Clock
         return found.length > 0
           ? found
           : [findings.ok('all certificates and their cert-manager Issuers are Ready', evidence)];
-      } catch (error) {
-        if (!isRecoverable(error, call)) throw error;
-        return [findings.fromError('unknown', error)];
-      }
+      }).recover((error) => [findings.fromError('unknown', error)]);
     },
   };
 }

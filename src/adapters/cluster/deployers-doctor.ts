@@ -1,7 +1,7 @@
 /** Runs the doctor checks of the deployers that the cluster has. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt, isRecoverable } from '../../core/async/interruption.ts';
 import { type Area, type DoctorCheck, type Finding, findingsFor } from '../../core/ports/doctor.ts';
 import { type ArgoCheckOptions, inspectArgo } from '../argo-cd/doctor.ts';
 import { type FluxCheckOptions, inspectFlux } from '../flux/doctor.ts';
@@ -16,16 +16,13 @@ export function createDeployersCheck(options: FluxCheckOptions & ArgoCheckOption
   return {
     area: 'Kubernetes',
     async inspect(call) {
-      try {
+      return attempt(call, async () => {
         const found = await Promise.all([
           inspectFlux(options, call).catch(reportDenial('Flux', call)),
           inspectArgo(options, call).catch(reportDenial('Argo CD', call)),
         ]);
         return found.some((each) => each.length > 0) ? found.flat() : [noDeployer];
-      } catch (error) {
-        if (!isRecoverable(error, call)) throw error;
-        return [findings.notRun('how changes in Git reach this cluster', error.problem)];
-      }
+      }).recover((error) => [findings.notRun('how changes in Git reach this cluster', error.problem)]);
     },
   };
 }

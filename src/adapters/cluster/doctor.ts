@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { type DoctorCheck, type Finding, findingsFor } from '../../core/ports/doctor.ts';
 import type { StoreName } from '../../core/ports/secret-sync.ts';
 import { inspectExcessPermissions } from '../account/excess-permissions.ts';
@@ -43,20 +43,17 @@ export function createClusterCheck(options: ClusterCheckOptions): DoctorCheck {
   return {
     area: 'Kubernetes',
     async inspect(call) {
-      try {
+      return attempt(call, async () => {
         const version = await api.version(call);
         const reached = findings.ok('the API server is reachable', version);
         return [reached, ...(await inspectAccount(options, call))];
-      } catch (error) {
-        if (!isRecoverable(error, call)) throw error;
-        return [
-          findings.fromError('error', error),
-          findings.unknown(
-            `the bot’s cluster permissions, and whether the namespace ${namespace} exists`,
-            'the API server didn’t return this information',
-          ),
-        ];
-      }
+      }).recover((error) => [
+        findings.fromError('error', error),
+        findings.unknown(
+          `the bot’s cluster permissions, and whether the namespace ${namespace} exists`,
+          'the API server didn’t return this information',
+        ),
+      ]);
     },
   };
 }

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { listAll } from '../clients/kubernetes/list.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
 import type { SecretIndex } from '../external-secrets/secret-index.ts';
@@ -44,16 +44,13 @@ export function createClusterObjects(send: Send, cache: ClusterCache, secrets: S
     async namespaces(call) {
       const read = (object: unknown): string | undefined =>
         Namespaced.safeParse(object).data?.metadata.namespace;
-      try {
+      return attempt(call, async () => {
         // List before waiting for the caches, so that a failed request returns at once.
         const { items } = await listAll(send, 'ServiceAccount', read, call);
         await waitForCaches(call);
         const secretNamespaces = secrets.all().map(({ namespace }) => namespace);
         return [...new Set([...items, ...secretNamespaces])].toSorted();
-      } catch (error) {
-        if (!isRecoverable(error, call)) throw error;
-        return undefined;
-      }
+      }).recover(() => undefined);
     },
     async vaultReads(awaitingValues, call) {
       await waitForCaches(call);

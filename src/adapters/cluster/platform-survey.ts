@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { Namespace } from '../../core/names/names.ts';
 import type { ClusterSurvey } from '../../core/ports/survey.ts';
 import { type KubernetesApi, undefinedIfMissing } from '../clients/kubernetes/api.ts';
@@ -15,13 +15,10 @@ export async function findApiServerPort(send: Send, call: Call): Promise<Cluster
   const where = { kind: 'Namespace', name: Namespace.parse('default') } as const;
   const path = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes';
   const activity = 'looking up the API server’s port';
-  try {
+  return attempt(call, async () => {
     const found = await undefinedIfMissing(send({ method: 'GET', verb: 'get', where, path, activity }, call));
     return EndpointSlice.safeParse(found).data?.ports[0]?.port;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return 'unreadable';
-  }
+  }).recover(() => 'unreadable');
 }
 
 export async function isOpenShift(api: KubernetesApi, call: Call): Promise<boolean> {

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { fallBackTo, isRecoverable } from '../../core/async/interruption.ts';
+import { attempt, fallBackTo } from '../../core/async/interruption.ts';
 import { untilAborted } from '../../core/async/promises.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log.ts';
@@ -138,15 +138,12 @@ async function survey({ api, send, server }: SurveyClient, call: Call): Promise<
   await assertLoggedIn(api, call);
   const unseen: string[] = [];
   const orUnseen = async <Found>(what: string, reading: Promise<Found>, fallback: Found): Promise<Found> => {
-    try {
-      return await reading;
-    } catch (error) {
-      if (!isRecoverable(error, call)) throw error;
+    return attempt(call, () => reading).recover((error) => {
       const why =
         error.status === 403 ? 'this kubeconfig doesn’t have permission to list them' : error.problem;
       unseen.push(`${what} couldn’t be listed: ${why}`);
       return fallback;
-    }
+    });
   };
   const list = <Item>(
     kind: Parameters<typeof listIfInstalled>[1],

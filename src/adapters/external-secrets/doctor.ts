@@ -1,7 +1,7 @@
 /** Doctor checks for External Secrets. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Text } from '../../core/cards/card.ts';
 import { formatObjectName } from '../../core/names/names.ts';
@@ -51,7 +51,7 @@ export function createExternalSecretsCheck(options: ExternalSecretsCheckOptions)
   return {
     area: 'External Secrets',
     async inspect(call) {
-      try {
+      return attempt(call, async () => {
         const served = await inspectServed(options.api, call);
         if (served.some(({ state }) => state === 'error')) return served;
         const stores = await readStores(options.api, call);
@@ -68,10 +68,7 @@ export function createExternalSecretsCheck(options: ExternalSecretsCheckOptions)
           ...failures,
           ...checkUnsupported(options),
         ];
-      } catch (error) {
-        if (!isRecoverable(error, call)) throw error;
-        return [findings.fromError('unknown', error)];
-      }
+      }).recover((error) => [findings.fromError('unknown', error)]);
     },
   };
 }
@@ -115,10 +112,7 @@ async function inspectOperator(
   { outages }: ExternalSecretsCheckOptions,
   call: Call,
 ): Promise<readonly Finding[]> {
-  const found = await outages(call).catch((error: unknown) => {
-    if (!isRecoverable(error, call)) throw error;
-    return undefined;
-  });
+  const found = await attempt(call, () => outages(call)).recover(() => undefined);
   if (found === undefined)
     return [
       findings.notRun('whether External Secrets is running', 'the bot has no current data from the cluster'),
@@ -138,7 +132,7 @@ async function inspectFailures(
   { failures, awaitingValues }: ExternalSecretsCheckOptions,
   call: Call,
 ): Promise<readonly Finding[]> {
-  try {
+  return attempt(call, async () => {
     const all = await failures(call);
     const awaiting = [...((await awaitingValues?.(call)) ?? [])];
     return [
@@ -147,10 +141,7 @@ async function inspectFailures(
         findings.ok(`${name} is waiting for its value`, 'its pull request is merged'),
       ),
     ];
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return [findings.notRun('which ExternalSecrets are failing', error.problem, error.next)];
-  }
+  }).recover((error) => [findings.notRun('which ExternalSecrets are failing', error.problem, error.next)]);
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Doctor check for known vulnerabilities in the installed External Secrets release. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { type Finding, findingsFor } from '../../core/ports/doctor.ts';
 import { isOlder } from '../../core/versions.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
@@ -16,12 +16,9 @@ const question = 'whether External Secrets has known vulnerabilities';
 const advice = 'Check your version: CVE-2026-22822 affects 0.20.2 and later, and is fixed in 1.2.0.';
 
 export async function inspectOperatorVersion(api: KubernetesApi, call: Call): Promise<readonly Finding[]> {
-  try {
-    return checkOperatorImages(await listOperatorImages(api, 'External Secrets', labelSelector, call));
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return [findings.notRun(question, error.problem, advice)];
-  }
+  return attempt(call, async () =>
+    checkOperatorImages(await listOperatorImages(api, 'External Secrets', labelSelector, call)),
+  ).recover((error) => [findings.notRun(question, error.problem, advice)]);
 }
 
 export function checkOperatorImages(images: readonly string[]): readonly Finding[] {

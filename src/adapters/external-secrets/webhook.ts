@@ -1,7 +1,7 @@
 /** Tests whether the API server can call the webhook of External Secrets, which every forced sync has to pass. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import type { ObjectName } from '../../core/names/names.ts';
 import { type KubernetesApi, ownAnnotations } from '../clients/kubernetes/api.ts';
 import { isAdmissionError } from '../clients/kubernetes/errors.ts';
@@ -13,7 +13,7 @@ export async function isWebhookCallable(
   call: Call,
 ): Promise<boolean | undefined> {
   const body = { metadata: { annotations: { [ownAnnotations.sync]: 'webhook-test' } } };
-  try {
+  return attempt(call, async () => {
     await api.tryPatch(
       { kind: 'ExternalSecret', namespace, name },
       body,
@@ -21,11 +21,10 @@ export async function isWebhookCallable(
       call,
     );
     return true;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
+  }).recover((error) => {
     if (!isAdmissionError(error) || !error.candidates?.[0]?.includes('.external-secrets.io'))
       return undefined;
     // A webhook that denies the request has been called.
     return error.code !== 'kubernetes-unreachable';
-  }
+  });
 }

@@ -5,7 +5,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt, isRecoverable } from '../../core/async/interruption.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
 import { Namespace, type QualifiedNamespace } from '../../core/names/names.ts';
 import type { UnverifiableHolder } from '../../core/ports/other-holders.ts';
@@ -95,12 +95,9 @@ const ResourceList = z.object({ resources: z.array(z.object({ name: z.string() }
 async function isNotInstalled(api: KubernetesApi, kind: ResourceKind, call: Call): Promise<boolean> {
   const { base, plural } = resources[kind];
   if (!base.startsWith('/apis/')) return false;
-  try {
+  return attempt(call, async () => {
     const served = await undefinedIfMissing(api.discover(base.slice('/apis/'.length), call));
     if (served === undefined) return true;
     return ResourceList.safeParse(served).data?.resources.every(({ name }) => name !== plural) ?? false;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return false;
-  }
+  }).recover(() => false);
 }

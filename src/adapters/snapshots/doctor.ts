@@ -1,7 +1,7 @@
 /** Doctor checks for the snapshot CronJob. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import type { Text } from '../../core/cards/card.ts';
 import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
 import { resumeCommand } from '../../core/ports/cluster.ts';
@@ -17,12 +17,9 @@ export async function inspectSnapshots(
   fix: Text,
   call: Call,
 ): Promise<readonly Finding[]> {
-  try {
-    return await checkSnapshots(context, fix, call);
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return [findings.fromError('unknown', error)];
-  }
+  return attempt(call, () => checkSnapshots(context, fix, call)).recover((error) => [
+    findings.fromError('unknown', error),
+  ]);
 }
 
 async function checkSnapshots(context: JobContext, fix: Text, call: Call): Promise<readonly Finding[]> {

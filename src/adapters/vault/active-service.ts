@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { Namespace } from '../../core/names/names.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
 import { pathOf } from '../clients/kubernetes/resources.ts';
@@ -27,7 +27,7 @@ export async function findActiveService(
   if (namespace === undefined) return undefined;
   const where = { kind: 'Namespace', name: namespace } as const;
   const path = `${pathOf(where)}/endpoints/${service}-active`;
-  try {
+  return attempt(call, async () => {
     const found = await send(
       { method: 'GET', verb: 'get', where, path, activity: 'looking for the active Vault Service' },
       call,
@@ -35,8 +35,5 @@ export async function findActiveService(
     return WithReadyPod.safeParse(found).success
       ? `http://${service}-active.${namespace}.svc${port}`
       : undefined;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return undefined;
-  }
+  }).recover(() => undefined);
 }

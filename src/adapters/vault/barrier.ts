@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { Namespace } from '../../core/names/names.ts';
 import type { VaultBarrier, VaultClient } from '../../core/ports/survey.ts';
 import { undefinedIfMissing } from '../clients/kubernetes/api.ts';
@@ -80,10 +80,7 @@ interface Reading {
 async function read(send: Send, { verb, namespace, path }: Reading, call: Call): Promise<unknown> {
   const where = { kind: 'Namespace', name: namespace } as const;
   const activity = 'checking the NetworkPolicies in front of Vault';
-  try {
-    return await undefinedIfMissing(send({ method: 'GET', verb, where, path, activity }, call));
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return 'unreadable';
-  }
+  return attempt(call, () =>
+    undefinedIfMissing(send({ method: 'GET', verb, where, path, activity }, call)),
+  ).recover(() => 'unreadable');
 }

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import type { Clock } from '../../core/clock.ts';
 import { Namespace, ResourceName } from '../../core/names/names.ts';
 import type { VaultPod } from '../../core/ports/survey.ts';
@@ -73,14 +73,11 @@ export async function listVaultPods(
 ): Promise<readonly z.infer<typeof Pod>[]> {
   const where = { kind: 'Pod', namespace } as const;
   const asked = { method: 'GET', verb: 'list', where, activity: `listing the pods in ${namespace}` } as const;
-  try {
+  return attempt(call, async () => {
     const answer = await send({ ...asked, path: `/api/v1/namespaces/${namespace}/pods` }, call);
     const { items } = z.object({ items: z.array(z.unknown()).catch([]) }).parse(answer);
     return items.flatMap((item) => Pod.safeParse(item).data ?? []).filter((pod) => isVault(pod, name));
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return [];
-  }
+  }).recover(() => []);
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Doctor checks for the worker. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { formatMarkup, type Text } from '../../core/cards/card.ts';
 import { shell } from '../../core/cards/shell-command.ts';
 import { formatObjectName } from '../../core/names/names.ts';
@@ -73,7 +73,7 @@ async function inspectTask(
   fix: Text,
   call: Call,
 ): Promise<readonly Finding[]> {
-  try {
+  return attempt(call, async () => {
     const cronJob = await findCronJob(context, call);
     if (cronJob !== undefined)
       return await Promise.all([
@@ -82,10 +82,7 @@ async function inspectTask(
       ]);
     const why = `there is no CronJob ${formatObjectName(context.cronJob)}`;
     return [findings.error(`${words.subject} is not installed`, why, words.next)];
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return [findings.fromError('unknown', error)];
-  }
+  }).recover((error) => [findings.fromError('unknown', error)]);
 }
 
 /** After this long, the next hourly test has ended, even if it started late. */

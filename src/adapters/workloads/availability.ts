@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 
@@ -10,11 +10,8 @@ const Available = z.object({ status: z.object({ availableReplicas: z.int().min(1
 
 export async function isRunning(api: KubernetesApi, deployment: ObjectName, call: Call): Promise<boolean> {
   const activity = `checking whether ${formatObjectName(deployment)} is running`;
-  try {
+  return attempt(call, async () => {
     const found = await api.get({ kind: 'Deployment', ...deployment }, activity, call);
     return Available.safeParse(found).success;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return false;
-  }
+  }).recover(() => false);
 }

@@ -1,7 +1,7 @@
 /** Restarts a workload by annotating it, or an Argo Rollout by setting its `restartAt`. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { RestartDenial, RolloutBaseline, WorkloadName } from '../../core/ports/workloads.ts';
@@ -45,7 +45,7 @@ export async function tryRestart(
     kind === 'Rollout'
       ? { restartAt: new Date(clock.now()).toISOString().replace(/\.\d+Z$/, 'Z') }
       : { template: { metadata: { annotations: { [restartAnnotation]: 'dry-run' } } } };
-  try {
+  return attempt(call, async () => {
     await api.tryPatch(
       { kind, namespace, name },
       { spec },
@@ -53,12 +53,11 @@ export async function tryRestart(
       call,
     );
     return undefined;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return isAdmissionError(error) || error.status === 403
+  }).recover((error) =>
+    isAdmissionError(error) || error.status === 403
       ? { error: error.problem, advice: error.next }
-      : undefined;
-  }
+      : undefined,
+  );
 }
 
 function notRestartable(kind: 'CronJob' | 'HelmRelease', activity: string): ChatelaineError {

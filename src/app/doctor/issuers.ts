@@ -3,7 +3,7 @@
 import pLimit from 'p-limit';
 import type { KubernetesAdapter } from '../../adapters/cluster/connect.ts';
 import type { Call } from '../../core/async/call.ts';
-import { fallBackTo, isRecoverable } from '../../core/async/interruption.ts';
+import { attempt, fallBackTo } from '../../core/async/interruption.ts';
 import { type Clock, systemClock } from '../../core/clock.ts';
 import { formatObjectName, type KeyName, type ObjectName, type VaultPath } from '../../core/names/names.ts';
 import { type DoctorCheck, type Finding, findingsFor } from '../../core/ports/doctor.ts';
@@ -134,16 +134,15 @@ async function findMissingKeys(
   wanted: readonly KeyName[],
   problem: (evidence: string) => Finding,
 ): Promise<Finding | undefined> {
-  try {
+  return attempt(call, async () => {
     const keys = await vault.keys(path, call);
     const missing = wanted.filter((key) => !keys.includes(key));
     return missing.length > 0 ? problem(`the path has no key ${missing.join(' or ')}`) : undefined;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return ['vault-missing', 'vault-deleted'].includes(error.code)
+  }).recover((error) =>
+    ['vault-missing', 'vault-deleted'].includes(error.code)
       ? problem(error.problem)
-      : findings.fromError('unknown', error);
-  }
+      : findings.fromError('unknown', error),
+  );
 }
 
 /**

@@ -3,7 +3,7 @@
  * that `sync` and `status` agree with the rotation's result.
  */
 
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { formatObjectName, type KeyName } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { SyncDoubt } from '../../core/reasons/external-secrets.ts';
@@ -48,7 +48,7 @@ async function predictOne(
   version: NewestVersion,
 ): Promise<{ readonly version: NewestVersion } & Pick<Recipients, 'others' | 'doubtAbout'>> {
   const { path, unverified, pendingKeys = [] } = version;
-  try {
+  return attempt(context.call, async () => {
     const keys = await changedKeys(context, version);
     const recipients = await recipientsOfKeys(context, { path, keys });
     const partial = keys && unverified && partialChange(unverified.base, recipients);
@@ -58,10 +58,7 @@ async function predictOne(
       earlier.length > 0 ? await recipientsOfKeys(context, { path, keys: earlier }) : {};
     const others = uniqueHolders([...(recipients.others ?? []), ...(pending.others ?? [])]);
     return { version: { ...version, partial }, others, doubtAbout: recipients.doubtAbout };
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    return { version, others: [unlistedKeysHolder(context.vault, path, error.problem)] };
-  }
+  }).recover((error) => ({ version, others: [unlistedKeysHolder(context.vault, path, error.problem)] }));
 }
 
 /**
@@ -78,13 +75,10 @@ async function changedKeys(
     const names = (await vault.versionKeys(path, number, call)).map((key) => key.join('.'));
     return new Set(names.filter((name) => !keys.some((key) => name === key || name.startsWith(`${key}.`))));
   };
-  try {
+  return attempt(call, async () => {
     const [before, after] = await Promise.all([otherKeysOf(base.version), otherKeysOf(version)]);
     return before.size === after.size && [...before].every((name) => after.has(name)) ? keys : undefined;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return undefined;
-  }
+  }).recover(() => undefined);
 }
 
 function partialChange(

@@ -1,6 +1,6 @@
 /** Runs the worker's Job for login checks. */
 
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import type { LoginRequest, LoginResult } from '../../core/ports/login-checks.ts';
 import { describeWorkerFailure } from '../../core/ports/worker.ts';
 import type { StepContext } from '../../engine/operation.ts';
@@ -13,7 +13,7 @@ export async function runLoginJob(
 ): Promise<{ readonly results: readonly LoginResult[]; readonly error?: string }> {
   const logins = context.worker?.logins;
   if (logins === undefined) return { results: [], error: 'its check is no longer configured' };
-  try {
+  return attempt(context.call, async () => {
     const outcome = await runWorkerJob(context, {
       start: (call) => logins.start(request, call),
       wait: (call) => logins.awaitOutcome(request, call),
@@ -23,8 +23,5 @@ export async function runLoginJob(
       results: [],
       error: describeWorkerFailure(outcome.state === 'running' ? 'timed-out' : outcome.reason),
     };
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    return { results: [], error: error.problem };
-  }
+  }).recover((error) => ({ results: [], error: error.problem }));
 }

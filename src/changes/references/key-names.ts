@@ -1,7 +1,7 @@
 /** Supplies the key names with which references are compared, from Vault or from the catalog. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import { type ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { KeysAt, SyncedSecret, VaultWrite } from '../../core/ports/secret-sync.ts';
@@ -64,15 +64,12 @@ export async function readKeysAfter(
           before(path),
         );
   const asked = [...findLacking(after(() => [])), ...readers.filter(mayHideEmptiedLine)];
-  try {
+  return attempt(call, async () => {
     const { keysAt, isDenied } = await readKeyNames(vault, asked, call);
     // A denial doesn't matter if the other paths have every key.
     const worstCase = after((path) => keysAt(path) ?? []);
     return { keysAt: after(keysAt), isDenied: isDenied && findLacking(worstCase).length > 0 };
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return { keysAt: after(() => undefined), isDenied: false, error };
-  }
+  }).recover((error) => ({ keysAt: after(() => undefined), isDenied: false, error }));
 }
 
 /** The catalog doesn't tell `tls.crt` from a key that is nested in `tls`, so this lists both. */

@@ -1,7 +1,7 @@
 /** Checks whether the version that a person wrote can be the rollback that an undo asked for. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { withSentence } from '../../core/reasons/reason.ts';
 import type { StepContext } from '../../engine/operation.ts';
@@ -31,17 +31,16 @@ export async function compareRestored(
     );
   };
   const entry = { kind, name: `${written} of ${mount}/${path}` };
-  try {
+  return attempt(context.call, async () => {
     const [actual, expected] = await Promise.all([keysOf(written), keysOf(restores)]);
     if (isDeepStrictEqual(actual, expected)) return undefined;
     return { ...entry, state: 'stale', ...withSentence({ code: 'rollback-differs', restores }) };
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    return unverifiableHolder({
+  }).recover((error) =>
+    unverifiableHolder({
       ...entry,
       reason: { code: 'rollback-unchecked', restores, error: error.problem },
-    });
-  }
+    }),
+  );
 }
 
 /** Whether the written version is known to differ from the one that the undo asked for. */

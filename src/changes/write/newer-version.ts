@@ -1,6 +1,6 @@
 /** Keeps a result from calling a version live after someone has written a newer one. */
 
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import type { VaultPath } from '../../core/names/names.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
@@ -38,12 +38,11 @@ export async function checkNewest(
     context.update({ others: [...others, unverifiableHolder({ kind: 'Version', name, reason })] });
   };
   const call = context.within(timeoutMs);
-  try {
+  await attempt(context.call, async () => {
     const metadata = await retryWhileUnavailable(clock, call, () => vault.metadata(path, call));
     const [own, newest] = [version ?? pathStateOf(metadata).delivered, metadata.currentVersion];
     if (own !== undefined && newest > own) note(own, { code: 'newer-version', newest, target });
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
+  }).recover((error) => {
     if (needsAnswer) note(version, { code: 'newest-unchecked', error: error.problem, target });
-  }
+  });
 }

@@ -1,6 +1,6 @@
 /** Finds the keys whose delivered values nothing was seen to use. */
 
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
@@ -38,7 +38,7 @@ export async function findUnusedKeys(
 ): Promise<readonly KeyName[]> {
   const { path, keys } = delivered;
   if (progress.others?.some(mayUseOtherStore)) return keys;
-  try {
+  return attempt(context.call, async () => {
     const tree = await readSharedTree(context, progress.consumers, delivered);
     const hasPod = await mapConcurrently(keys, maxConcurrentKeys, (key) =>
       hasRunInPod(context, progress.consumers, delivered, { key, tree }),
@@ -48,10 +48,7 @@ export async function findUnusedKeys(
     const change = { readers: context.secretSync.readersOf(path), path, keys: open };
     const { users } = await findAnyDatabaseUsage(context, change, context.call);
     return open.filter((key) => !users.some(({ password }) => password.includes(key)));
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    return keys;
-  }
+  }).recover(() => keys);
 }
 
 function hasAnyPod(consumers: readonly ConsumerProgress[], { running = [] }: DeliveredKeys): boolean {

@@ -21,6 +21,30 @@ export function isRecoverable(error: unknown, call: Pick<Call, 'signal'>): error
   return isKnownError(error) && !isInterruption(error, call);
 }
 
+interface Attempt<Result> {
+  /** Runs the work. A recoverable error goes to `handle`, whose result replaces the work's. Any other is rethrown. */
+  recover<const Fallback>(handle: (error: ChatelaineError) => Fallback): Promise<Result | Awaited<Fallback>>;
+}
+
+/** A `try` and `catch` that can't swallow an interruption or a bug. */
+export function attempt<const Result>(
+  call: Pick<Call, 'signal'>,
+  work: () => Result | Promise<Result>,
+): Attempt<Result> {
+  return {
+    async recover<Fallback>(
+      handle: (error: ChatelaineError) => Fallback,
+    ): Promise<Result | Awaited<Fallback>> {
+      try {
+        return await work();
+      } catch (error) {
+        if (!isRecoverable(error, call)) throw error;
+        return await handle(error);
+      }
+    },
+  };
+}
+
 /** Returns a handler for a promise's `catch` that gives `fallback` if the error is recoverable, and rethrows any other. */
 export function fallBackTo<const T>(fallback: T, call: Pick<Call, 'signal'>): (error: unknown) => T {
   return (error) => {

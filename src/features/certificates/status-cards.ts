@@ -1,6 +1,6 @@
 /** The status card of a certificate. */
 
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt, isRecoverable } from '../../core/async/interruption.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card, Field, Text } from '../../core/cards/card.ts';
 import { formatObjectName } from '../../core/names/names.ts';
@@ -37,16 +37,13 @@ async function describeIssuerStatus(
   certificate: Certificate,
 ): Promise<string> {
   const name = describeIssuer(certificate);
-  try {
+  return attempt(call, async () => {
     const issuer = findIssuer(certificate, await certificates.issuers(call));
     if (issuer === 'missing') return `${name} (not found)`;
     if (issuer === undefined) return name;
     const { type, ready } = issuer;
     return `${name} (${type}), ${ready.status === 'True' ? 'Ready' : `not Ready: ${ready.message || ready.reason}`}`;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return `${name} (status unknown: ${error.problem})`;
-  }
+  }).recover((error) => `${name} (status unknown: ${error.problem})`);
 }
 
 function titleOf({ ready, issuing, revision, notAfter }: Certificate, name: string, left: number): string {

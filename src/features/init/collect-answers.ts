@@ -1,6 +1,6 @@
 /** Collects the user's answers, and stores the tokens among them. */
 
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { formatObjectName, type KeyName } from '../../core/names/names.ts';
 import { namespaceLabels, releaseName } from '../../setup/release.ts';
 import { askUser, type InterviewOptions } from './interview/interview.ts';
@@ -94,7 +94,7 @@ export async function storeTokens(
   const secret = tokensSecretOf(site);
   const name = formatObjectName(secret);
   const added = [...(additions?.keys() ?? [])].join(', ');
-  try {
+  return attempt(call, async () => {
     if (storage.kind === 'cluster' && tokens !== undefined) {
       await ports.secrets.create({ ...secret, values: tokens, namespaceLabels }, call);
       prompt.say(`✓ Created the Secret ${name} in the cluster.`);
@@ -105,8 +105,7 @@ export async function storeTokens(
       prompt.say(...describeAdditions(name, [...additions.keys()], kept));
     }
     return { notStored: [] };
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
+  }).recover((error) => {
     const notStored =
       additions === undefined
         ? [`Couldn’t create the Secret ${name}: ${error.problem}. ${error.next}`]
@@ -114,7 +113,7 @@ export async function storeTokens(
             `Couldn’t set ${added} in the Secret ${name}: ${error.problem}. Add it yourself before you deploy.`,
           ];
     return { notStored };
-  }
+  });
 }
 
 function describeAdditions(

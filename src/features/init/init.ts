@@ -1,6 +1,6 @@
 /** Runs `chatelaine init`, from surveying the cluster to writing the manifests. */
 
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { isWeak } from '../../core/leave-one-out.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';
 import type { ClusterSurvey, VaultStore } from '../../core/ports/survey.ts';
@@ -260,16 +260,15 @@ function isReadable({ installation }: ChosenSite): boolean {
 
 /** If the cluster is unreachable, `init` continues, and asks for the settings that it would have discovered, or omits them. */
 async function surveyCluster({ prompt, ports, call }: InitOptions): Promise<ClusterSurvey> {
-  try {
+  return attempt(call, async () => {
     const survey = await ports.survey(call);
     prompt.say(...describeCluster(survey));
     return survey;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
+  }).recover((error) => {
     prompt.say(`  ✗ can’t connect to the cluster: ${error.problem}. ${error.next}`);
     prompt.say('    Continuing without the cluster. You will be asked for the missing settings.');
     return emptySurvey;
-  }
+  });
 }
 
 async function findVault({ prompt, ports, call }: InitOptions, survey: ClusterSurvey) {

@@ -7,7 +7,7 @@
  */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import type { Clock } from '../../core/clock.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { GitHost, Proposal } from '../../core/ports/git-host.ts';
@@ -42,7 +42,7 @@ export async function convertProposal(
   call: Call,
 ): Promise<ProposalConversion> {
   if (git === undefined) return { problem: 'the configuration has no `git` section' };
-  try {
+  return attempt(call, async () => {
     const inconsistency = findInconsistency(old);
     if (inconsistency !== undefined) return { problem: inconsistency };
     const { bot, url } = await git.host.info(call);
@@ -65,10 +65,7 @@ export async function convertProposal(
       expiresAt: new Date(clock.now() + git.settings.expiryDays * dayMs).toISOString(),
     };
     return { converted, state: pull?.state };
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return { problem: `it can't be checked: ${error.problem}` };
-  }
+  }).recover((error) => ({ problem: `it can't be checked: ${error.problem}` }));
 }
 
 function pullRequestFields(

@@ -1,7 +1,7 @@
 /** Caches the Vault metadata of every path and static role, for lists, reminders and scheduled rotations. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { isNameOf } from '../../core/names/locate.ts';
@@ -234,12 +234,9 @@ export class MetadataCache {
   ): Promise<Coverage & { readonly found: readonly CatalogRole[] }> {
     const readers = readersByRole(secrets);
     if (readers.size === 0) return { ...joinCoverage([]), found: [] };
-    const stored = await Promise.all([this.#rolePolicies.list(call), this.#leaks.list(call)]).catch(
-      (error: unknown) => {
-        if (!isRecoverable(error, call)) throw error;
-        return error;
-      },
-    );
+    const stored = await attempt(call, () =>
+      Promise.all([this.#rolePolicies.list(call), this.#leaks.list(call)]),
+    ).recover((error) => error);
     if (isKnownError(stored)) return { ...unreadablePaths([...readers.keys()], stored.problem), found: [] };
     const [policies, { leaks, rejectedRecordOf }] = stored;
     const leakName = (role: string) =>

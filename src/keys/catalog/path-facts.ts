@@ -1,7 +1,7 @@
 /** Reads what Vault tells the bot about a KV path and each of its keys. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { SecretMetadata, Vault } from '../../core/ports/vault.ts';
 import { historyOf, type Value } from '../metadata/history.ts';
@@ -40,7 +40,7 @@ export async function readPathFacts(
     previous && previous.keysProblem === undefined && isSameVersion(previous.metadata, metadata)
       ? previous
       : undefined;
-  try {
+  return attempt(call, async () => {
     const keys = same
       ? { names: same.keys.map(({ key }) => key), unsupported: same.unsupportedKeys }
       : findLeaves(await existingKeys(vault, path, call));
@@ -49,10 +49,7 @@ export async function readPathFacts(
     const isKnown = same && baselineOf(same.metadata, keys.names) === baseline;
     const former = isKnown ? same.formerKeys : await readFormerKeys({ vault, call }, { path, metadata });
     return new CompactFacts(metadata, { ...keys, former });
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return new CompactFacts(metadata, { names: [], problem: error.problem });
-  }
+  }).recover((error) => new CompactFacts(metadata, { names: [], problem: error.problem }));
 }
 
 /** Identifies what a removal is judged by. Without it, the first scan would list every version of every path. */

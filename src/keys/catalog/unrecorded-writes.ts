@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { fallBackTo, isRecoverable } from '../../core/async/interruption.ts';
+import { attempt, fallBackTo } from '../../core/async/interruption.ts';
 import { StoredActor, VaultPath } from '../../core/names/names.ts';
 import type { RecordKind, RecordStore, StoredRecord } from '../../engine/records/records.ts';
 import { isFromTerminal } from '../../engine/records/signature.ts';
@@ -39,16 +39,13 @@ export async function readUnrecordedWrites(
   call: Call,
 ): Promise<UnrecordedWrites> {
   const gap = (problem: string): string => `Couldn’t check for interrupted changes: ${problem}.`;
-  try {
+  return attempt(call, async () => {
     const { readable, rejected } = await records.of(unrecordedWrites).scan(call);
     return {
       unrecorded: readable.filter(({ record }) => record.vault === identity),
       gaps: rejected.slice(0, 1).map(({ lease, reason }) => gap(`the Lease ${lease.name} ${reason}`)),
     };
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return { unrecorded: [], gaps: [gap(error.problem)] };
-  }
+  }).recover((error) => ({ unrecorded: [], gaps: [gap(error.problem)] }));
 }
 
 /** Deletes the records whose version, or a later one, has been delivered. The next call retries after an error. */

@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import type { Clock } from '../../core/clock.ts';
 import { type Actor, StoredActor, VaultMount, VaultPath } from '../../core/names/names.ts';
 import { otherVaultName, type Viewpoint } from '../../core/ports/fleet.ts';
@@ -207,13 +207,12 @@ export async function rememberLeaks(
   // A repeated report changes the date of the earlier one, which must stay remembered.
   const updates = isWithdrawal ? changes : changes.map((each) => ({ ...each, before: undefined }));
   const { records, clock, fleet, view, call, actor } = context;
-  try {
-    await saveLeakMemory({ records, clock, instance: otherVaultName(fleet, view) }, updates, call, actor);
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
+  await attempt(call, () =>
+    saveLeakMemory({ records, clock, instance: otherVaultName(fleet, view) }, updates, call, actor),
+  ).recover((error) => {
     if (isRequired && error.code !== 'record-rejected') throw error;
     context.addNote?.('not-remembered', error.problem);
-  }
+  });
 }
 
 /** The facts about a path's open leaks. */

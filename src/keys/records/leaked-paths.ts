@@ -5,7 +5,7 @@
  */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
@@ -280,7 +280,7 @@ export class LeakedPaths {
   ): Promise<OrphanedPath> {
     const { path, keys, reportedAt: date } = record;
     const recorded = keys.map((key) => ({ key, date }));
-    try {
+    return attempt(call, async () => {
       const stored = await this.#readMetadata(path, call);
       const restored = stored && previewHistory(stored, openLeaksPatch(stored, openLeaksIn(memory, path)));
       const metadata = restored && isAnsweredBy(record, restored, memory) ? restored : undefined;
@@ -288,10 +288,7 @@ export class LeakedPaths {
       const current = metadata ? withMetadata(record, this.#setupOf(path), metadata) : record;
       const { found, gaps } = await this.#findCopies({ ...current, reportedAt: date }, secretSync, call);
       return { record, metadata, leaks, copies: found, untraced: gaps };
-    } catch (error) {
-      if (!isRecoverable(error, call)) throw error;
-      return { record, problem: error.problem, leaks: recorded, copies: [], untraced: [] };
-    }
+    }).recover((error) => ({ record, problem: error.problem, leaks: recorded, copies: [], untraced: [] }));
   }
 
   /** A value is only followed once it is revoked, because that comes first. */

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { type Call, within } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt, isRecoverable } from '../../core/async/interruption.ts';
 import { StoredActor } from '../../core/names/names.ts';
 import type { RecordKind, RecordStore } from '../../engine/records/records.ts';
 import { isFromTerminal } from '../../engine/records/signature.ts';
@@ -56,10 +56,7 @@ const readTimeoutMs = 5_000;
 
 /** Tries twice, because a failure holds back restarts and the schedule. Throws Kubernetes errors. */
 export function readLosses(source: LossSource): Promise<readonly VaultLosses[]> {
-  return readOnce(source).catch((error: unknown) => {
-    if (!isRecoverable(error, source.call)) throw error;
-    return readOnce(source);
-  });
+  return attempt(source.call, () => readOnce(source)).recover(() => readOnce(source));
 }
 
 /** Shares a successful read among the checks of one request. After a failure, each later check tries once more. */

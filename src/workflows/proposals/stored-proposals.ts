@@ -1,7 +1,7 @@
 /** Gives the rest of the bot access to the stored proposals. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { RecordListing } from '../../engine/records/records.ts';
 import { ProposalRecord, type Proposals } from './proposal.ts';
@@ -28,16 +28,13 @@ export async function secretsAwaitingValues(
   call: Call,
 ): Promise<ReadonlySet<string>> {
   if (gitops === undefined) return new Set();
-  try {
+  return attempt(call, async () => {
     const all = await gitops.proposals.list(call);
     const waiting = all.filter(
       ({ record: { progress, sources } }) => progress.merged !== undefined && sources.length > 0,
     );
     return new Set(waiting.map(({ record }) => qualifiedTarget(gitops, record, record.progress.target)));
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return new Set();
-  }
+  }).recover(() => new Set());
 }
 
 /** Saving is retried, because another bot pod may change the record at the same time. */

@@ -7,7 +7,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt, isRecoverable } from '../../../core/async/interruption.ts';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import type { Namespace, PlainObjectName } from '../../../core/names/names.ts';
 import type { SecretCreator, SecretToCreate } from '../../../core/ports/survey.ts';
@@ -25,7 +25,7 @@ const Outline = z.object({
 export function openSecretCreator(send: Send): SecretCreator {
   return {
     async probe(secret, call) {
-      try {
+      return attempt(call, async () => {
         await postSecret(send, { ...secret, data: {}, isDryRun: true }, call).catch(
           async (error: unknown) => {
             if (!isKnownError(error, 'kubernetes-missing')) throw error;
@@ -33,11 +33,10 @@ export function openSecretCreator(send: Send): SecretCreator {
           },
         );
         return 'free';
-      } catch (error) {
-        if (!isRecoverable(error, call)) throw error;
+      }).recover((error) => {
         if (error.code === 'kubernetes-conflict') return 'exists';
         return error.code === 'kubernetes-denied' ? 'denied' : 'unknown';
-      }
+      });
     },
     async create({ namespace, name, values, namespaceLabels: labels }, call) {
       const post = () => postSecret(send, { namespace, name, data: encode(values) }, call);

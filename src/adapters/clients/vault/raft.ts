@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import type { RaftPeer, RaftStatus } from '../../../core/ports/vault.ts';
 import { parseDuration } from '../../../core/time.ts';
 import type { HttpResponse } from '../http.ts';
@@ -41,7 +41,7 @@ export async function readRaft(kv: Pick<Kv, 'send'>, call: Call): Promise<RaftSt
     capability: 'read',
     writes: false,
   };
-  try {
+  return attempt(call, async () => {
     const response = await kv.send(info, { method: 'GET', path: raftPath }, call);
     if (isWithoutRaft(response)) return unavailable('Vault doesn’t use Raft storage');
     // The response is empty if autopilot is disabled.
@@ -50,10 +50,7 @@ export async function readRaft(kv: Pick<Kv, 'send'>, call: Call): Promise<RaftSt
     const state = State.safeParse(response.body);
     if (!state.success) return unavailable('Vault returned an unrecognised response');
     return toRaftStatus(state.data.data);
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return unavailable(error.problem);
-  }
+  }).recover((error) => unavailable(error.problem));
 }
 
 /**

@@ -1,7 +1,7 @@
 /** The dependencies that the database checks share. */
 
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import type { QualifiedNamespace, ResourceName } from '../../../core/names/names.ts';
 import { findingsFor } from '../../../core/ports/doctor.ts';
 import type {
@@ -46,13 +46,10 @@ export async function withFallback<Seen>(
   otherwise: Seen,
   { signal, gaps }: Inspection,
 ): Promise<Seen> {
-  try {
-    return await seen;
-  } catch (error) {
-    if (!isRecoverable(error, { signal })) throw error;
+  return attempt({ signal }, () => seen).recover((error) => {
     if (error.code !== 'kubernetes-denied' && error.code !== 'vault-denied') gaps.add(error.problem);
     return otherwise;
-  }
+  });
 }
 
 /** The most roles that a check looks up. It is limited because each role costs one request to Vault. */

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import type { VaultStore } from '../../../core/ports/survey.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
 import { pathOf } from '../../clients/kubernetes/resources.ts';
@@ -23,11 +23,9 @@ export async function readStoreAuthority(
   const where = { kind: 'Namespace', name: namespace } as const;
   const path = `${pathOf(where)}/configmaps/${configMap.name}`;
   const activity = 'reading the CA certificate of Vault';
-  const found = await send({ method: 'GET', verb: 'get', where, path, activity }, call).catch(
-    (error: unknown) => {
-      if (!isRecoverable(error, call)) throw error;
-    },
-  );
+  const found = await attempt(call, () =>
+    send({ method: 'GET', verb: 'get', where, path, activity }, call),
+  ).recover(() => undefined);
   return valueOf(found, configMap.key);
 }
 

@@ -1,7 +1,7 @@
 /** Recognises why a store can't use Vault in the error text of External Secrets, which is matched but never shown. */
 
 import { type Call, within } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import type { StoreName } from '../../../core/ports/secret-sync.ts';
 import type { StoreCause } from '../../../core/ports/sync-health.ts';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
@@ -33,14 +33,11 @@ export async function fetchStoreCause(
   call: Call,
 ): Promise<StoreCause | undefined> {
   const fieldSelector = `involvedObject.kind=${kind},involvedObject.name=${name},type=Warning`;
-  try {
+  return attempt(call, async () => {
     const activity = `reading ${kind} Events`;
     const events = await within(call, timeoutMs, activity, (limited) =>
       api.get({ kind: 'Event', namespace }, activity, limited, { fieldSelector }),
     );
     return storeCauseIn(newestWarning(events).warning?.message ?? '');
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return undefined;
-  }
+  }).recover(() => undefined);
 }

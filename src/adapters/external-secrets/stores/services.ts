@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { serviceOf } from '../../../core/names/vault-address.ts';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { listInNamespace } from '../../clients/kubernetes/list.ts';
@@ -22,14 +22,11 @@ export async function findUnreadyRoutes(
   call: Call,
 ): Promise<readonly string[] | undefined> {
   const found: string[] = [];
-  try {
+  return attempt(call, async () => {
     for (const url of [...new Set(urls)].slice(0, maxUrls))
       if (await routesToUnreadyPods(api, url, call)) found.push(url);
     return found;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return undefined;
-  }
+  }).recover(() => undefined);
 }
 
 async function routesToUnreadyPods(api: KubernetesApi, url: string, call: Call): Promise<boolean> {

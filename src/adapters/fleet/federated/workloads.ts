@@ -1,7 +1,7 @@
 /** Presents the workloads of several clusters through one port. */
 
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { withoutCluster } from '../../../core/names/cluster-prefix.ts';
 import {
@@ -120,13 +120,10 @@ async function holdersIn(
 ): Promise<readonly UnverifiableHolder[]> {
   const problem = member.firstProblem();
   if (problem !== undefined) return [unreachableCluster(member.name, problem)];
-  try {
+  return attempt(call, async () => {
     const found = await member.request(({ workloads }) => workloads.otherHolders(locations, call));
     return found.map((holder) => qualifyHolder(member, holder));
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return [unreachableCluster(member.name, error.problem)];
-  }
+  }).recover((error) => [unreachableCluster(member.name, error.problem)]);
 }
 
 export function qualifyHolder(member: Member, holder: UnverifiableHolder): UnverifiableHolder {

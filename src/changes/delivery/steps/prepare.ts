@@ -1,6 +1,6 @@
 /** The delivery step that records the state of workloads before their Secret changes. */
 
-import { fallBackTo, isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt, fallBackTo } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { type RolloutBaseline, runsPods } from '../../../core/ports/workloads.ts';
@@ -70,13 +70,10 @@ async function recordPodBaselines(
   const call = context.within(podBaselineTimeoutMs);
   const recorded = await mapConcurrently(consumers, maxConcurrentLists, async (consumer) => {
     if (!runsPods(consumer.kind)) return consumer;
-    try {
+    return attempt(context.call, async () => {
       const pods = await context.workloads.pods(workloadNameOf(consumer), call);
       return { ...consumer, before: podBaselineOf(pods, { now: context.clock.now(), ...limits }) };
-    } catch (error) {
-      if (!isRecoverable(error, context.call)) throw error;
-      return consumer;
-    }
+    }).recover(() => consumer);
   });
   return [...recorded];
 }
@@ -99,7 +96,7 @@ export async function recordRolloutBaselines(
   return Promise.all(
     consumers.map(async (consumer) => {
       if (!isOnlyWatched(consumer)) return consumer;
-      try {
+      return attempt(context.call, async () => {
         const ticket = await retryWhileUnavailable(context.clock, call, () =>
           context.workloads.watchRollout(workloadNameOf(consumer), call),
         );
@@ -110,11 +107,10 @@ export async function recordRolloutBaselines(
           why: undefined,
           ticket: toStoredBaseline(ticket),
         };
-      } catch (error) {
-        if (!isRecoverable(error, context.call)) throw error;
+      }).recover((error) => {
         const reason: Reason = { code: 'restart-unwatched', error: error.problem };
         return { ...consumer, state: 'skipped' as const, ...withClause(reason), ticket: undefined };
-      }
+      });
     }),
   );
 }

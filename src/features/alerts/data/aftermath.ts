@@ -1,7 +1,7 @@
 /** Adds what a loss has done to each observation of Vault's data: the Secrets that have synced, and the leaks that are back. */
 
 import { type Call, within } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { isVaultOutage } from '../../../core/errors.ts';
 import type { Log } from '../../../core/log.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
@@ -108,18 +108,17 @@ export class Aftermath {
     const { clock, pastLeaks } = this.#sources;
     const scan: LeakScan = this.#unfinished?.stage === stage ? this.#unfinished.scan : new Map();
     this.#unfinished = undefined;
-    try {
+    return attempt(call, async () => {
       const found = await within(call, leaksTimeoutMs, 'checking for leaked values', (limited) =>
         pastLeaks.reopen(scan, limited),
       );
       this.#reopenAt = clock.monotonic() + scan.size * pausePerPathMs;
       return found;
-    } catch (error) {
-      if (!isRecoverable(error, call)) throw error;
+    }).recover((error) => {
       this.#unfinished = { stage, scan };
       this.#reopenAt = clock.monotonic() + leaksTimeoutMs;
       return { values: [...scan.values()].flatMap(({ values }) => values), errors: [error] };
-    }
+    });
   }
 
   /** Keeps the time of each Secret's first sync, because a pod that started later has nothing that the Secret lacks. */
@@ -160,16 +159,15 @@ export class Aftermath {
   async #maintain(call: Call): Promise<void> {
     const { clock, log } = this.#sources;
     if (clock.monotonic() < this.#upkeepAt) return;
-    try {
+    await attempt(call, async () => {
       await within(call, leaksTimeoutMs, 'remembering leaked values', (limited) =>
         this.#sources.pastLeaks.maintain(limited),
       );
       this.#upkeepAt = clock.monotonic() + upkeepIntervalMs;
-    } catch (error) {
-      if (!isRecoverable(error, call)) throw error;
+    }).recover((error) => {
       this.#upkeepAt = clock.monotonic() + (isVaultOutage(error) ? upkeepRetryMs : upkeepIntervalMs);
       log.warn({ code: error.code, reason: error.problem }, 'the record of past leaks may be incomplete');
-    }
+    });
   }
 }
 

@@ -13,7 +13,7 @@ import {
   type StuckReference,
 } from '../../../changes/references/stuck.ts';
 import type { Call } from '../../../core/async/call.ts';
-import { fallBackTo, isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt, fallBackTo } from '../../../core/async/interruption.ts';
 import { locateName, noFocus } from '../../../core/names/locate.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
 import type { Cluster } from '../../../core/ports/cluster.ts';
@@ -107,7 +107,7 @@ async function lookAt(sources: ReferenceSources, workload: UnreadyWorkload, roun
   const { at, graceMs, call, alerted } = round;
   const { namespace, revision } = workload;
   const named = (secret: string): string => `${namespace}/${secret}`;
-  try {
+  return attempt(call, async () => {
     // A pod still waits if its ExternalSecret is gone.
     const isWatched =
       mayBeStuck(sources, workload) || alerted.some((each) => namespaceOf(each) === namespace);
@@ -130,10 +130,7 @@ async function lookAt(sources: ReferenceSources, workload: UnreadyWorkload, roun
     );
     const pauseMs = stuck.length < found.length ? graceMs : Math.max(graceMs, longestPauseMs);
     return { dueAt: at + pauseMs, revision, stuck, suspects: awaited.map(named) };
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return { dueAt: at + graceMs, revision, suspects: secretsOf(workload) };
-  }
+  }).recover(() => ({ dueAt: at + graceMs, revision, suspects: secretsOf(workload) }));
 }
 
 /** Only chooses the alert's button, so the alert doesn't depend on Vault's answer. */

@@ -2,7 +2,7 @@
 
 import pLimit from 'p-limit';
 import { type Call, within } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { waitUntil } from '../../../core/async/poll.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log.ts';
@@ -202,16 +202,17 @@ export class ResyncRun {
   async #retryEarlierFailures(signal: AbortSignal): Promise<void> {
     const { secretSync, log } = this.#options;
     const stores = secretSync.stores('any-mount').filter(({ ready }) => ready.status === 'False');
-    await this.#withTimeout(signal, async (call) => {
-      const syncCall = permitted(exemptPermit('resync'), call);
-      for (const { namespace, name, bySeal } of await secretSync.failures(call)) {
-        const secret = bySeal ? secretSync.externalSecret({ namespace, name }) : undefined;
-        if (secret === undefined || isSince(this.#task.failedSince, secret.ready.since)) continue;
-        if (reasonNotToSync(secret, stores) === undefined)
-          await secretSync.forceSync({ namespace, name }, this.#mark(0), syncCall);
-      }
-    }).catch((error: unknown) => {
-      if (!isRecoverable(error, { signal })) throw error;
+    await attempt({ signal }, () =>
+      this.#withTimeout(signal, async (call) => {
+        const syncCall = permitted(exemptPermit('resync'), call);
+        for (const { namespace, name, bySeal } of await secretSync.failures(call)) {
+          const secret = bySeal ? secretSync.externalSecret({ namespace, name }) : undefined;
+          if (secret === undefined || isSince(this.#task.failedSince, secret.ready.since)) continue;
+          if (reasonNotToSync(secret, stores) === undefined)
+            await secretSync.forceSync({ namespace, name }, this.#mark(0), syncCall);
+        }
+      }),
+    ).recover((error) => {
       log.info({ code: error.code }, 'earlier failures not retried');
     });
   }
@@ -249,14 +250,13 @@ export class ResyncRun {
   }
 
   async #revalidateStore(store: Store, round: number, signal: AbortSignal): Promise<void> {
-    await this.#withTimeout(signal, (call) =>
-      this.#options.secretSync.revalidateStore(store, this.#mark(round), call),
-    )
-      .then(() => this.#storeErrors.delete(storeName(store)))
-      .catch((error: unknown) => {
-        if (!isRecoverable(error, { signal })) throw error;
-        this.#storeErrors.set(storeName(store), error.problem);
-      });
+    await attempt({ signal }, () =>
+      this.#withTimeout(signal, (call) =>
+        this.#options.secretSync.revalidateStore(store, this.#mark(round), call),
+      ).then(() => this.#storeErrors.delete(storeName(store))),
+    ).recover((error) => {
+      this.#storeErrors.set(storeName(store), error.problem);
+    });
   }
 
   async #syncAll(
@@ -288,7 +288,7 @@ export class ResyncRun {
     const { secretSync, log } = this.#options;
     const { signal } = roundCall;
     const fullName = formatObjectName({ namespace, name });
-    try {
+    return attempt({ signal }, async () => {
       // External Secrets retries too. Syncing an ExternalSecret that has recovered would delay those that haven't.
       if (secretSync.externalSecret({ namespace, name })?.ready.status === 'True') return;
       const ticket = await secretSync.forceSync({ namespace, name }, this.#mark(round), roundCall);
@@ -296,11 +296,10 @@ export class ResyncRun {
       if (outcome.state === 'failed' || outcome.state === 'late')
         this.#reasons.set(fullName, describeReason(outcome.reason));
       else this.#verified.add(fullName);
-    } catch (error) {
-      if (!isRecoverable(error, { signal })) throw error;
+    }).recover((error) => {
       log.info({ name: fullName, code: error.code }, 'not healed yet');
       this.#reasons.set(fullName, `${error.problem}. ${error.next}`);
-    }
+    });
   }
 
   async #showProgress(signal: AbortSignal): Promise<void> {

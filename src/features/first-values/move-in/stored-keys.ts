@@ -2,7 +2,7 @@
 
 import { readPath } from '../../../changes/operations/version/plan.ts';
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
 import type { Container } from '../../../core/ports/pods.ts';
 import type { SecretEffect, SyncedSecret } from '../../../core/ports/secret-sync.ts';
@@ -27,7 +27,7 @@ export async function areUsedKeysStored(
 ): Promise<boolean> {
   // A copy may write keys that it doesn't name, and the bot can't trace a generator or another store.
   if (reader.hasOtherSources || writes.some(({ copies }) => copies !== undefined)) return false;
-  try {
+  return attempt(context.call, async () => {
     const used = await findUsedKeys(context, reader);
     if (used === undefined || used.length === 0 || (await mayHaveOtherUsers(context, reader))) return false;
     const read = reader.reads.flatMap(({ how, path }) => (how === 'find' ? [] : path));
@@ -41,10 +41,7 @@ export async function areUsedKeysStored(
         traces.some(({ stored }) => stored.includes(key)) &&
         traces.every(({ replaced }) => replaced?.includes(key) === false),
     );
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    return false;
-  }
+  }).recover(() => false);
 }
 
 async function findUsedKeys(

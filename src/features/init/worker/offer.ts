@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { issuerTypes } from '../../../core/ports/issuer-types.ts';
 import { count, listInProse } from '../../../core/text.ts';
 import { mapsIn, type PlainMap } from '../../../repository/yaml.ts';
@@ -147,18 +147,17 @@ async function hideEntries<Entry>(
 async function findKeys({ prompt, discover, vault, call }: WorkerOffer): Promise<Omit<Discovered, 'unseen'>> {
   const nothing = { findings: [], isClusterPartial: false };
   if (discover === undefined) return nothing;
-  try {
+  return attempt(call, async () => {
     const { findings, unseen, isClusterPartial } = await discover();
     const mounts: readonly string[] = mountsOf(vault);
     const own = findings.filter(({ mount }) => mounts.includes(mount));
     if (own.length > 0) prompt.say('', `✓ Found ${summarise(own)}`);
     prompt.say(...unseen.map((each) => `▲ ${each}`));
     return { findings: own, isClusterPartial };
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
+  }).recover((error) => {
     prompt.say('', `▲ Couldn’t look for login checks and issuers: ${error.problem}.`);
     return nothing;
-  }
+  });
 }
 
 /** A deleted entry looks like a new one, so commenting it out is how a user declines it for good. */

@@ -2,7 +2,7 @@
 
 import type { DeliveringOperation } from '../../../changes/delivery/deliveries.ts';
 import { recordVerifiedVersion } from '../../../changes/write/record-version.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { type Card, replyFor } from '../../../core/cards/card.ts';
 import { CommitId, type VaultPath } from '../../../core/names/names.ts';
@@ -99,7 +99,7 @@ async function finishInVault(context: ApplyContext, gitops: ProposalServices | u
 
 /** Adding a key restarts nothing, so it doesn't finish the delivery of an earlier version. */
 async function mayMarkVerified(context: ApplyContext, path: VaultPath, version: number): Promise<boolean> {
-  try {
+  return attempt(context.call, async () => {
     const metadata = await retryWhileUnavailable(
       context.clock,
       context.call,
@@ -121,10 +121,7 @@ async function mayMarkVerified(context: ApplyContext, path: VaultPath, version: 
     return readVersionRecords(metadata).every(
       (each) => each.version <= verified || each.version >= version || isFirstValue(each.version),
     );
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    return false;
-  }
+  }).recover(() => false);
 }
 
 /**

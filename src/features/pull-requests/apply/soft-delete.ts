@@ -4,7 +4,7 @@ import { otherHolder } from '../../../changes/delivery/inventory.ts';
 import { findOtherHolders } from '../../../changes/delivery/other-holders.ts';
 import { nameHolders } from '../../../changes/verdict/inventory-cards.ts';
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { formatObjectName, VaultPath } from '../../../core/names/names.ts';
 import { permitted } from '../../../core/permit.ts';
@@ -38,7 +38,7 @@ export async function softDelete(
 ): Promise<StepProgress> {
   const where = `${context.vault.mount}/${path}`;
   const call = context.within(deleteTimeoutMs);
-  try {
+  return attempt(context.call, async () => {
     const use =
       (await findUseInCluster(context, path, call)) ?? (await findUseInGit(context, gitops, path, call));
     if (use !== undefined) return unverifiedStep('unverifiable', { code: 'path-in-use', where, use });
@@ -61,11 +61,10 @@ export async function softDelete(
     const until = await scheduleReminder(context, gitops, { path, version: currentVersion }, call);
     const text = `deleted ${where} (v${currentVersion}) from Vault. You can restore it until ${until}`;
     return { state: 'done', text };
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
+  }).recover((error) => {
     if (error.code === 'vault-missing') return { state: 'done', text: `${where} is already gone from Vault` };
     return unverifiedStep('failed', { code: 'delete-failed', where, error: error.problem });
-  }
+  });
 }
 
 /** The review and the deployer can each take weeks, and nobody has agreed to delete a value from that time. */

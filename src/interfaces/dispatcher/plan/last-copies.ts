@@ -1,7 +1,7 @@
 /** Tells a command which workloads may have the only copy of a value that Vault has lost. */
 
 import { findLastCopies } from '../../../changes/delivery/pods/last-copies.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import type { Consumer } from '../../../engine/permissions/visible-secrets.ts';
 import { syncTimesIn } from '../../../workflows/lost-data/synced.ts';
 import type { CommandContext } from '../command.ts';
@@ -15,11 +15,10 @@ export async function checkLastCopies(
   if (await reading.then(({ size }) => size === 0).catch(() => false)) return [];
   const workloads = await listWorkloads();
   if (workloads.length === 0) return [];
-  try {
-    return await findLastCopies(context, await reading, workloads);
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    context.addNote?.('last-copies-unchecked', error.problem);
-    return undefined;
-  }
+  return attempt(context.call, async () => await findLastCopies(context, await reading, workloads)).recover(
+    (error) => {
+      context.addNote?.('last-copies-unchecked', error.problem);
+      return undefined;
+    },
+  );
 }

@@ -9,7 +9,7 @@ import { visibilityFor } from '../../../changes/delivery/visible-state.ts';
 import { findUnrestartedWorkloads } from '../../../changes/leaks/holders.ts';
 import { isVisible } from '../../../changes/verdict/inventory.ts';
 import { unusedSecretLines } from '../../../changes/verdict/inventory-cards.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { childContext, runChild } from '../../../engine/child.ts';
 import type { Context, StepContext } from '../../../engine/operation.ts';
 import { visibleNamespaces } from '../../../engine/permissions/permissions.ts';
@@ -52,7 +52,7 @@ export async function runRotation(
 /** Finds the most urgent to-do item that a rotation after a leak has left. It only orders the result, so it may fail. */
 async function findOpenItem(context: Context, { item }: RunningRotation): Promise<ItemRotation['todo']> {
   if (isRoleItem(item)) return undefined;
-  try {
+  return attempt(context.call, async () => {
     const metadata = await context.vault.metadata(item.path, context.call);
     const [leak] = item.properties
       .flatMap((key) => keyStateOf(setupOf(context, item.path), metadata, key).leaks)
@@ -60,10 +60,7 @@ async function findOpenItem(context: Context, { item }: RunningRotation): Promis
     return leak
       ? { kind: 'leaked', next: leak.next, doubt: leak.doubt }
       : { kind: 'leaked-versions', next: 'delete' };
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    return undefined;
-  }
+  }).recover(() => undefined);
 }
 
 function unusedSecretReason({
@@ -102,15 +99,12 @@ async function markLeakedVersions(
 ): Promise<BatchReason | undefined> {
   const rotation = kvStateOf(planned);
   if (rotation === undefined) return undefined;
-  try {
+  return attempt(call, async () => {
     await updateHistory({ vault, call }, rotation.path, (metadata) =>
       extendedMarkPatch(metadata, rotation.before, keys && rotation.properties.map(({ name }) => name)),
     );
     return undefined;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return { code: 'leak-not-marked', error: error.problem };
-  }
+  }).recover((error) => ({ code: 'leak-not-marked', error: error.problem }));
 }
 
 /**

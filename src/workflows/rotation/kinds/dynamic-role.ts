@@ -13,7 +13,7 @@ import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
 import { recipientsOfCredentials } from '../../../changes/delivery/plan/recipients.ts';
 import { stepsOfDelivery } from '../../../changes/delivery/plan-steps.ts';
 import { deliveryFields, touchedByDelivery } from '../../../changes/delivery/state.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { formatObjectName, namespaceOf, RoleName, VaultMount } from '../../../core/names/names.ts';
 import type { PlanStep } from '../../../core/plan.ts';
 import { type DynamicRole, newUserPath } from '../../../core/ports/vault.ts';
@@ -108,12 +108,7 @@ export async function readMaxLifetimeMs(
   { vault, call }: Pick<PlanContext, 'vault' | 'call'>,
   role: DynamicRole,
 ): Promise<number | undefined> {
-  try {
-    return (await vault.dynamicRole(role, call)).longestMs;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return undefined;
-  }
+  return attempt(call, async () => (await vault.dynamicRole(role, call)).longestMs).recover(() => undefined);
 }
 
 /** Whether the request is for dynamic credentials: either it names a dynamic role, or the secret reads nothing else. */

@@ -2,7 +2,7 @@
 
 import { type OtherHolder, unverifiableHolder } from '../../../changes/delivery/state.ts';
 import { findRemovedKeys } from '../../../changes/lost/removed-keys.ts';
-import { isRecoverable, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
+import { attempt, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { closeSurvey } from '../../../core/evidence.ts';
@@ -144,13 +144,10 @@ function roleName({ fleet, view: own }: Context, { target, role, view = own }: L
 
 async function readLastRotation(context: Context, { role, view }: LeakedRole): Promise<string | undefined> {
   const { vault, call } = inView(context, view);
-  try {
+  return attempt(call, async () => {
     const { lastRotation } = await vault.staticRole(role, call);
     return Number.isNaN(Date.parse(lastRotation)) ? undefined : lastRotation;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return undefined;
-  }
+  }).recover(() => undefined);
 }
 
 function inView(context: Context, view: ViewName | undefined): Context {
@@ -233,16 +230,15 @@ async function removedKeysInUse(
   addGap: AddGap,
 ): Promise<readonly KeyName[]> {
   const { vault, call, secretSync } = context;
-  try {
+  return attempt(call, async () => {
     const used = { path, metadata: await vault.metadata(path, call) };
     return (await findRemovedKeys(context, used, secretSync.readersOf(path))).map(({ key }) => key);
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
+  }).recover((error) => {
     const reason = { code: 'sources-unchecked', error: error.problem } as const;
     if (error.code !== 'vault-missing')
       addGap(unverifiableHolder({ kind: '', name: `Keys that were removed from ${target}`, reason }));
     return [];
-  }
+  });
 }
 
 function leakPatch(

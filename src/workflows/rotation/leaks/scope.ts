@@ -1,7 +1,7 @@
 /** Finds the values in the scope of a leak that don't come from the Vault paths and roles that a batch rotates. */
 
 import { type OtherHolder, unverifiableHolder } from '../../../changes/delivery/state.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { commandExample } from '../../../core/cards/message.ts';
 import {
   formatFullName,
@@ -92,8 +92,7 @@ async function findInCluster(
   const { permissions, actor, call, view } = context;
   const unchecked: OtherHolder[] = [];
   const orUnchecked = (name: string, sources: Promise<readonly Source[]>): Promise<readonly Source[]> =>
-    sources.catch((error: unknown) => {
-      if (!isRecoverable(error, call)) throw error;
+    attempt(call, () => sources).recover((error) => {
       unchecked.push(
         unverifiableHolder({ kind: '', name, reason: { code: 'sources-unchecked', error: error.problem } }),
       );

@@ -1,7 +1,7 @@
 /** Finds out what the schedule would do with a path's keys or a role, by planning the rotation. Changes nothing. */
 
 import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import type { ChatelaineError } from '../../../core/errors.ts';
 import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
 import { planScheduledItem } from '../batch/item.ts';
@@ -36,10 +36,8 @@ async function tryToPlan(
   { addNote: _addNote, ...context }: PlanContext,
   item: ItemRotation,
 ): Promise<Forecast> {
-  try {
-    return { item, plan: await planScheduledItem(context, item, { isLeak: false }) };
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    return { item, error };
-  }
+  return attempt(context.call, async () => ({
+    item,
+    plan: await planScheduledItem(context, item, { isLeak: false }),
+  })).recover((error) => ({ item, error }));
 }

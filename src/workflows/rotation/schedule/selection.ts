@@ -1,7 +1,7 @@
 /** Selects what a night's batch contains: the values that can be rotated, and the problems that are news. */
 
 import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { isTransient, transientCodes } from '../../../core/errors.ts';
 import { touchedByChild } from '../../../engine/child.ts';
 import { changeOf } from '../../../engine/operation.ts';
@@ -86,15 +86,14 @@ async function withoutFailingKeys(
   item: ItemRotation,
 ): Promise<ItemRotation | undefined> {
   if (isRoleItem(item) || item.credentials) return item;
-  try {
+  return attempt(call, async () => {
     const failing = findFailingKeys(await vault.metadata(item.path, call));
     const properties = item.properties.filter((key) => !failing.includes(key));
     return properties.length === 0 ? undefined : { ...item, properties };
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
+  }).recover(() => {
     // Planning reads the same metadata, and reports the error.
     return item;
-  }
+  });
 }
 
 function isAlreadyReported(

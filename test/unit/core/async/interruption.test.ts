@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import {
+  attempt,
   fallBackTo,
   isHandover,
   isInterruption,
@@ -42,4 +43,15 @@ test('a fallback only replaces a recoverable error', () => {
   expect(recover(errorWith('vault-sealed'))).toBe('unknown');
   expect(() => recover(errorWith('frozen'))).toThrow(ChatelaineError);
   expect(() => recover(new TypeError('bug'))).toThrow('bug');
+});
+
+test('an attempt only recovers from a recoverable error, also if the work throws at once', async () => {
+  const failWith = (error) =>
+    attempt(running, () => {
+      throw error;
+    }).recover(({ code }) => code);
+  expect(await attempt(running, () => 'done').recover(() => 'failed')).toBe('done');
+  expect(await failWith(errorWith('vault-sealed'))).toBe('vault-sealed');
+  await expect(failWith(errorWith('frozen'))).rejects.toThrow(ChatelaineError);
+  await expect(failWith(new TypeError('bug'))).rejects.toThrow('bug');
 });

@@ -167,6 +167,12 @@ describe('a guess', () => {
     },
   );
 
+  test('that protects data isn’t covered by an earlier answer about old data', async () => {
+    const { offer, press, harness } = open('APP_SECRET');
+    await press(await harness.ask(`${(await offer()).actions[0].command.line} --no-old-data`), 'It protects');
+    expectUntouched(harness);
+  });
+
   test('is no question for a script', async () => {
     const { inScript, press, stored } = open('APP_SECRET');
     await press(await inScript('--source APP_SECRET=generate'), 'Provide', shell);

@@ -232,19 +232,27 @@ test('keys can’t be combined with the flags for first values', async () => {
 });
 
 describe('an alert’s button', () => {
-  const flag = `--provide ${tokenOfKeys(['SESSION_SECRET'])}`;
+  const flag = `--provide ${tokenOfKeys(['SONARR__AUTH__APIKEY'])}`;
 
   test('writes the key that the alert names', async () => {
-    const { offer, stored } = openNewApp(['#SESSION_SECRET']);
+    const { offer, stored } = openNewApp(['#SONARR__AUTH__APIKEY']);
     await offer(flag);
-    expect(stored()).toHaveProperty('SESSION_SECRET');
+    expect(stored()).toHaveProperty('SONARR__AUTH__APIKEY');
+  });
+
+  test('shows the offer if that warns about a guess', async () => {
+    const { offer, harness } = openNewApp(['#JWT_SECRET']);
+    expect(wordsOf(await offer(`--provide ${tokenOfKeys(['JWT_SECRET'])}`))).toContain(
+      'If stored data depends',
+    );
+    expectUntouched(harness);
   });
 
   test.each([
-    ['another key is missing', ['#SESSION_SECRET', '#JWT_SECRET']],
+    ['another key is missing', ['#SONARR__AUTH__APIKEY', '#JWT_SECRET']],
     ['the app may need more keys', [app]],
   ])('shows the offer if %s', async (_, reads) => {
-    const pods = { references: [{ use: 'env', keys: ['SESSION_SECRET'] }] };
+    const pods = { references: [{ use: 'env', keys: ['SONARR__AUTH__APIKEY'] }] };
     const { offer, harness } = openNewApp(reads, { pods });
     expect(labels(await offer(flag))).toEqual(['Provide the values', 'Change…']);
     expectUntouched(harness);

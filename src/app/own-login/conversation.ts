@@ -221,7 +221,7 @@ async function askAboutPlan(
   answer: Shown,
   id: string,
 ): Promise<CommandReply> {
-  const { questions, assumption, isGuided } = conversation;
+  const { assumption, isGuided } = conversation;
   const plan = isGuided && !isPreview(answer) ? guidedPlan(request, answer.card) : answer.card;
   const card = withAssumptionFirst(plan, assumption);
   await conversation.confirmVault();

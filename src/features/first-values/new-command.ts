@@ -109,7 +109,11 @@ function namedSource(
 }
 
 /** Whether the offer has a question or a warning that neither an alert nor a later question shows. */
-function mustBeSeen({ app, offer: { isFromGit, unplaced, similar, running, paths } }: FoundOffer): boolean {
+function mustBeSeen(
+  { app, offer: { isFromGit, unplaced, similar, running, paths } }: FoundOffer,
+  warnings: readonly unknown[],
+): boolean {
+  if (warnings.length > 0) return true;
   const mayLackMore = paths.some(
     ({ keys, isOpenEnded }) => keys.length === 0 || (isOpenEnded && app.some(hasNeverSynced)),
   );
@@ -153,7 +157,7 @@ async function showOffer(
       : [],
   );
   const hints = (await Promise.all(similar)).flat();
-  if (isFromAlert && hints.length + found.length + gaps.length === 0 && !mustBeSeen(current))
+  if (isFromAlert && !mustBeSeen(current, [...hints, ...found, ...gaps]))
     return provideFirstValues(context, { ...request, provide: offer.id });
   const lines = [...changed, ...hints, ...(card.lines ?? [])];
   return { card: { ...card, lines }, offer: offerFacts(withFormer, args) };

@@ -54,22 +54,24 @@ export async function findOffer(
   return {
     app,
     offer: settlePaths(context, { ...offer, paths }),
-    isShown: shownId === offer.id || (await onlyAddsAnswers(shownId, source, build)),
+    isShown: await wasShown(offer, shownId, source, build),
   };
 }
 
 /** An answer changes the offer's ID, so this takes the answers back, last first, until it finds the offer that was shown. */
-async function onlyAddsAnswers(
+async function wasShown(
+  offer: Offer,
   shownId: string | undefined,
   source: readonly string[],
   build: (entries: readonly string[]) => Promise<Offer | undefined>,
 ): Promise<boolean> {
+  if (offer.id === shownId) return true;
   const [last, rest] = [source.at(-1), source.slice(0, -1)];
   if (shownId === undefined || last === undefined) return false;
   const earlier = await build(rest);
   if (earlier === undefined || keysOfOffer(earlier).find(needsAnswer)?.id !== parseSource(last)[0])
     return false;
-  return earlier.id === shownId || onlyAddsAnswers(shownId, rest, build);
+  return wasShown(earlier, shownId, rest, build);
 }
 
 /** Without the `policy` permission, an answer only decides the source. An encryption key mustn't be left unmarked. */

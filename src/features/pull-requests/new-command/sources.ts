@@ -1,6 +1,7 @@
 /** Decides which keys of `secret new` get a generated value. */
 
 import type { KeyName } from '../../../core/names/names.ts';
+import type { AddNote } from '../../../core/request-notes.ts';
 import type { CommandContext } from '../../../interfaces/dispatcher/command.ts';
 import type { KeyAnswer } from '../../../keys/answer/answer.ts';
 import { answerForNewKey } from '../../../keys/answer/read.ts';
@@ -35,16 +36,24 @@ export function chooseSources(
   if (asked.length > 0) addNote('entered-instead', ...asked);
   const typed = [...asked, ...(options.typed ?? [])];
   const sources = valueSources(generated, { ...options, typed });
-  for (const answer of generated) {
-    const source = sources.find(({ name }) => name === answer.key);
-    if (source?.by === 'recipe') noteUnfitFormat(addNote, answer, source.recipe);
-  }
+  noteUnfitFormats(addNote, generated, sources);
   return withLocations(sources, request);
 }
 
 /** As for first values, except that a login or an unknown key is generated, because its server may be new too. */
 function needsPerson({ how, reason }: KeyAnswer): boolean {
   return how === 'enter' || how === 'setting' || reason.kind === 'issued';
+}
+
+function noteUnfitFormats(
+  addNote: AddNote,
+  answers: readonly KeyAnswer[],
+  sources: readonly ValueSource[],
+): void {
+  for (const answer of answers) {
+    const source = sources.find(({ name }) => name === answer.key);
+    if (source?.by === 'recipe') noteUnfitFormat(addNote, answer, source.recipe);
+  }
 }
 
 export function hasFormat({ kind, length, alphabet }: ValueSourceOptions): boolean {

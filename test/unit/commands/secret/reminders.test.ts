@@ -54,14 +54,14 @@ describe('rotation policies', () => {
       'chatelaine-rotated': 'secret=2026-02-01T00:00:00Z|U2',
     });
     const card = await harness.ask('secret list --overdue');
-    expect((card.lines ?? []).slice(0, -1).map(plainText)).toEqual([
+    expect((card.lines ?? []).map(plainText)).toEqual([
       expect.stringMatching(
         /^api-key in media\/jellyfin \(\+1\): overdue for .+ \(due every day\)\. Last rotated on 2026-01-01 by U1$/,
       ),
       expect.stringMatching(/^secret in security\/dex: overdue for .* by U2$/),
     ]);
     const theirs = await harness.ask('secret list --overdue', mediaPerson);
-    expect((theirs.lines ?? []).slice(0, -1).map(plainText)).toEqual([
+    expect((theirs.lines ?? []).map(plainText)).toEqual([
       expect.stringContaining('api-key in media/jellyfin: '),
     ]);
     await harness.ask('secret rotate media/jellyfin api-key');

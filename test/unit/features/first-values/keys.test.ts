@@ -180,7 +180,9 @@ describe('a guess', () => {
   });
 
   test('isn’t made about a key that the table knows', async () => {
-    expect(labelsOf(await open('SECRET_KEY OPENAI_API_KEY', 'paperless-ngx').offer())).toHaveLength(2);
+    const { provide, stored } = open('SECRET_KEY', 'paperless-ngx');
+    await provide();
+    expect(stored()).toHaveProperty('SECRET_KEY');
   });
 
   test('is corrected with one press, and no later command asks again', async () => {

@@ -232,12 +232,13 @@ test('keys can’t be combined with the flags for first values', async () => {
 });
 
 describe('an alert’s button', () => {
-  const flag = `--provide ${tokenOfKeys(['SONARR__AUTH__APIKEY'])}`;
+  const images = ['gitea/gitea'];
+  const flag = `--provide ${tokenOfKeys(['INTERNAL_TOKEN'])}`;
 
   test('writes the key that the alert names', async () => {
-    const { offer, stored } = openNewApp(['#SONARR__AUTH__APIKEY']);
+    const { offer, stored } = openNewApp(['#INTERNAL_TOKEN'], { pods: { images } });
     await offer(flag);
-    expect(stored()).toHaveProperty('SONARR__AUTH__APIKEY');
+    expect(stored()).toHaveProperty('INTERNAL_TOKEN');
   });
 
   test('shows the offer if that warns about a guess', async () => {
@@ -249,10 +250,10 @@ describe('an alert’s button', () => {
   });
 
   test.each([
-    ['another key is missing', ['#SONARR__AUTH__APIKEY', '#JWT_SECRET']],
+    ['another key is missing', ['#INTERNAL_TOKEN', '#SECURITY_INTERNAL_TOKEN']],
     ['the app may need more keys', [app]],
   ])('shows the offer if %s', async (_, reads) => {
-    const pods = { references: [{ use: 'env', keys: ['SONARR__AUTH__APIKEY'] }] };
+    const pods = { images, references: [{ use: 'env', keys: ['INTERNAL_TOKEN'] }] };
     const { offer, harness } = openNewApp(reads, { pods });
     expect(labels(await offer(flag))).toEqual(['Provide the values', 'Change…']);
     expectUntouched(harness);

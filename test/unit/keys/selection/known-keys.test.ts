@@ -186,20 +186,23 @@ test('the question before a first rotation says that clients need the new key', 
 });
 
 test('a question about many keys has the caution of the last one too', async () => {
-  const keys = [...'ABCDE'].map((each) => `${each}_DB_PASSWORD`).concat('DATABASE_URL');
+  const keys = 'ABCDE'
+    .split('')
+    .map((each) => `${each}_DB_PASSWORD`)
+    .concat('DATABASE_URL');
   const card = await openWithKeys(app, keys).ask(`secret rotate ${app} ${keys.join(' ')}`);
   expect(wordsOf(card)).toContain('DATABASE_URL looks like a file');
 });
 
 test('a rotation without a key offers every key', async () => {
-  const keys = [...'ABCDEFGH'].map((each) => `KEY_${each}`);
+  const keys = 'ABCDEFGH'.split('').map((each) => `KEY_${each}`);
   const card = await openWithKeys(app, keys).ask(`secret rotate ${app}`);
   expect(wordsOf(card)).toContain(keys.join(', '));
   expect(card.actions.map(({ label }) => label)).toEqual(keys);
 });
 
 test('a rotation without a key offers the form if there are too many for buttons', async () => {
-  const keys = [...'ABCDEFGHIJK'].map((each) => `KEY_${each}`);
+  const keys = 'ABCDEFGHIJK'.split('').map((each) => `KEY_${each}`);
   const card = await openWithKeys(app, keys).ask(`secret rotate ${app}`);
   expect(card.actions).toMatchObject([{ opensForm: true, command: { args: { target: app } } }]);
 });

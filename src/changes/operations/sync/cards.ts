@@ -41,7 +41,7 @@ export function syncCard(fullState: SyncState, status: OperationStatus): Card {
     omitsUpToDateWorkloads: true,
     complete: () => ({
       title: state.leakedVersions?.some(({ isRequested, deleted }) => isRequested && deleted?.length)
-        ? `Deleted the leaked versions of ${state.target}`
+        ? `Deleted leaked versions of ${state.target}`
         : `${state.target} is up to date`,
       lines: restartLines(state),
     }),

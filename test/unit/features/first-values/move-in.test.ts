@@ -223,10 +223,10 @@ test('a copy has only one source', async () => {
 });
 
 test('Slack asks whether a Secret without a workload exists, and offers the copy', async () => {
-  const { harness, offer, stored } = openNewApp(['#JWT_SECRET']);
+  const { harness, offer, stored } = openNewApp(['#JWT_SECRET'], { secret: { targetSecret: 'keys' } });
   harness.cluster.workloads.length = 0;
   const { title, lines, actions } = await inSlack(harness, (await offer()).actions[0].command.line);
-  expect([title, stored()]).toEqual([`Does the Secret ${app} already exist?`, undefined]);
+  expect([title, stored()]).toEqual(['Does the Secret home/keys already exist?', undefined]);
   expect(shownText({ title, lines })).toContain('--copy --from-secret OLD');
   expect(actions[0].command.line).toContain('--copy');
   await inSlack(harness, actions.find(({ confirms }) => confirms).command.line);

@@ -56,7 +56,7 @@ describe('an entered value without a check', () => {
     expect(preview.fields.map(({ label }) => label)).toEqual(['Delete old versions']);
     expect(await harness.ask(preview.actions[0].command)).toMatchObject({
       state: 'success',
-      title: `Deleted the leaked versions of ${path}`,
+      title: `Deleted leaked versions of ${path}`,
     });
     expect(isReadable(7)).toBe(false);
   });

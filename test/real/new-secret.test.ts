@@ -144,7 +144,7 @@ describe('a request from the form', () => {
   test('creates an infrastructure secret', async () => {
     const card = await asker.askByForm('infrastructure', {
       target: 'media/postgres',
-      properties: 'replica-password\npassword',
+      properties: 'username\npassword',
     });
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
@@ -155,8 +155,8 @@ describe('a request from the form', () => {
     });
     const value = await noted.inVault('postgres', 'password');
     expect(await noted.inSecret('postgres-secret', 'password')).toBe(value);
-    expect(await noted.inSecret('postgres-secret', 'replica-password')).toBe(
-      await noted.inVault('postgres', 'replica-password'),
+    expect(await noted.inSecret('postgres-secret', 'username')).toBe(
+      await noted.inVault('postgres', 'username'),
     );
   });
 

@@ -90,7 +90,7 @@ export function withMoreLines(card: Card, lines: readonly Text[]): Card {
   return { ...card, lines: [...(card.lines ?? []), ...lines] };
 }
 
-/** What the person has to check or fetch comes before the plan's other notes. */
+/** Puts the person's task before the plan's other notes. */
 export function withAssumptionFirst(card: Card, assumption: KeyAssumption | undefined): Card {
   return { ...card, lines: [...(assumption?.lines ?? []), ...(card.lines ?? [])] };
 }

@@ -29,7 +29,10 @@ export function chooseSources(
   const mayAsk =
     actor.surface === 'slack' && !isDeclared && !hasFormat(options) && isStoredInVault(request.category);
   const answers = keys.map((key) => answerForNewKey(request.target, key));
-  const asked = answers.filter((each) => mayAsk && needsPerson(each)).map(({ key }) => key);
+  // Release 0.8.0 generates a setting with a warning, so that stays the default.
+  const asked = answers
+    .filter((each) => mayAsk && needsPerson(each) && each.how !== 'setting')
+    .map(({ key }) => key);
   const generated = answers.filter(({ key }) => !asked.includes(key));
   const cautions = isDeclared ? [] : cautionsAbout(generated, options);
   if (cautions.length > 0) addNote('generated-anyway', ...cautions);

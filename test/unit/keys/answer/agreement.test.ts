@@ -105,6 +105,8 @@ function lineAbout(text: string, start: string): string {
   return text.split('\n').find((line) => line.includes(start)) ?? '';
 }
 
+const sourceInNew = (guess) => (guess.endsWith('setting') ? 'recipe' : 'person');
+
 describe.each(secrets)('%s', (image, names) => {
   const keys = names.split(' ');
 
@@ -137,7 +139,7 @@ describe.each(secrets)('%s', (image, names) => {
       expect.soft(preview, 'leaked offers').not.toContain('Vault-only');
       const request = { target: app, category: 'application' };
       const [source] = chooseSources({ actor: { surface: 'slack' } }, [key], { kind: 'password' }, request);
-      expect.soft(source.by, 'new').toBe('person');
+      expect.soft(source.by, 'new').toBe(sourceInNew(guess));
     }
 
     expect(await open(image, keys, key).follow(`secret todo ${app}`), 'todo').toBe(ending);

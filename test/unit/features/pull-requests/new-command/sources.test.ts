@@ -7,7 +7,7 @@ test.each([
   ['slack', 'OPENAI_API_KEY', { location: 'vault-only' }, 'recipe', []],
   ['slack', 'OPENAI_API_KEY', { category: 'bootstrap' }, 'recipe', ['generated-anyway']],
   ['terminal', 'OPENAI_API_KEY', {}, 'recipe', ['generated-anyway']],
-  ['slack', 'DB_USER', {}, 'person', ['entered-instead']],
+  ['slack', 'DB_USER', {}, 'recipe', ['generated-anyway']],
   ['terminal', 'DB_USER', {}, 'recipe', ['generated-anyway']],
   ['slack', 'SMTP_PASSWORD', {}, 'person', ['entered-instead']],
   ['terminal', 'SMTP_PASSWORD', {}, 'recipe', ['generated-anyway']],

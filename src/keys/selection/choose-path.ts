@@ -1,7 +1,7 @@
 /** Chooses the path that a command changes when an ExternalSecret reads several. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { Actor, KeyName, VaultPath } from '../../core/names/names.ts';
@@ -89,10 +89,7 @@ export async function groupKeysByPath(
   keys: readonly KeyName[],
 ): Promise<readonly (readonly [VaultPath, readonly KeyName[]])[]> {
   if (paths.length < 2 || keys.length === 0) return paths.map((path) => [path, keys]);
-  const keysByPath = await readKeys(context, paths).catch((error: unknown): KeysByPath => {
-    if (!isRecoverable(error, context.call)) throw error;
-    return new Map();
-  });
+  const keysByPath = await readKeys(context, paths).catch(fallBackTo<KeysByPath>(new Map(), context.call));
   const supplies = (path: VaultPath, key: KeyName): boolean => {
     const sources = sourcesOf(target, key, keysByPath);
     return sources.length === 0 || sources.includes(path) || path === namedPath;

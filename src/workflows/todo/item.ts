@@ -102,6 +102,7 @@ export interface LocatedFinding extends WorkFinding, Pick<Subject, 'path' | 'rol
   /** Set if a third party issued it. */
   readonly isExternal?: boolean | undefined;
   readonly issuer?: string | undefined;
+  readonly isLikelySetting?: true;
 }
 
 export type FindWork = (subject: Subject, now: number) => readonly WorkFinding[];

@@ -204,10 +204,8 @@ function findLeakedPassword({ role, leakedAt: date }: Subject): readonly WorkFin
   return date === undefined ? [] : [{ key: role?.name, occurrence: date, date, next: 'rotate' }];
 }
 
-function describeLeak(
-  what: string,
-  { next, isReplaced, version, role, target, object, doubt, isOrphaned, issuer }: LocatedFinding,
-): Text {
+function describeLeak(what: string, item: LocatedFinding): Text {
+  const { next, isReplaced, version, role, target, object, doubt, isOrphaned } = item;
   if (object !== undefined) return describeLeakedObject(object);
   if (isOrphaned) return describeOrphanedLeak(what, { version, next });
   if (role !== undefined)
@@ -216,9 +214,17 @@ function describeLeak(
   if (next === 'sync') return `The old value of ${what} has leaked. ${notVerified}`;
   if (isReplaced && next !== 'revoke')
     return `Replace ${what} again: its leaked value (v${version}) may be back in use.`;
-  if (next !== 'revoke') return `Replace ${what}: its value has leaked.`;
-  return isReplaced
-    ? `Revoke the leaked value of ${what} (v${version}) ${whereIssued(issuer)}. Replacing it didn’t invalidate it.`
+  return next === 'revoke' ? describeUnrevokedLeak(what, item) : `Replace ${what}: its value has leaked.`;
+}
+
+function describeUnrevokedLeak(
+  what: string,
+  { isReplaced, version, issuer, isLikelySetting, isShared }: LocatedFinding,
+): string {
+  if (isReplaced)
+    return `Revoke the leaked value of ${what} (v${version}) ${whereIssued(issuer)}. Replacing it didn’t invalidate it.`;
+  return isLikelySetting && !isShared
+    ? `${what} has leaked, but looks like a setting. If it is one, set its location to \`not-secret\`. Otherwise revoke it, then enter a new value.`
     : `${what} has leaked. First revoke it ${whereIssued(issuer)}, then enter a new value.`;
 }
 

@@ -31,7 +31,9 @@ export function withWorkingStep(subject: Subject, found: WorkFinding, name = fou
 export function issuerOfLeak(subject: Subject, name: string | undefined): Partial<LocatedFinding> {
   const known = knownKeyOf(subject, name);
   const answer = known && answerForKnown(known);
-  if (answer === undefined || !isIssuedElsewhere(answer)) return {};
+  if (answer === undefined) return {};
+  if (!isIssuedElsewhere(answer))
+    return answer.appearance.kind === 'setting' ? { isLikelySetting: true } : {};
   const { issuer, url = '' } = answer.origin ?? {};
   const link = parseRenewalLink(url);
   return { isExternal: true, issuer, ...('host' in link && { link }) };

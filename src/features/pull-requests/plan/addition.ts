@@ -91,8 +91,8 @@ export async function planAddition(
   const plan = await planManifest(context, base.snapshot, { secret, target, path, sources, existing });
   const login = await userForNewPassword(context, request.database, { target, path, keys });
   const all = login === undefined ? plan : await planDatabaseUser(context, base.snapshot, login, plan);
-  const wholePathReaders = readers.filter((reader) =>
-    reader.reads.some((read) => readsWholePath(read, path)),
+  const wholePathReaders = readers.filter(
+    (reader) => reader.template === undefined && reader.reads.some((read) => readsWholePath(read, path)),
   );
   const facts: Facts = {
     change: 'add',

@@ -190,7 +190,7 @@ function detailsOf(step: PlanStep): readonly Detail[] {
     step.isFrozen && 'only if the freeze ends first',
     ...Object.entries(settings).map(([flag, value]) =>
       step.action === 'write' && flag === 'location' && value === 'vault-only'
-        ? 'will be marked as safe to rotate'
+        ? 'later rotations won’t ask'
         : `${flag}: ${value}`,
     ),
   ];

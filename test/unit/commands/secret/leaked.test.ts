@@ -100,6 +100,19 @@ describe('secret leaked', () => {
     expect(await todo()).not.toContain('ADMIN_PASSWORD_HASH');
   });
 
+  test('lists a leaked setting until someone confirms that it is one', async () => {
+    const harness = withWorkloads(openHarness(), 'shop/panel');
+    harness.vault.put('shop/panel', { TZ: canary }, {}, 1);
+    harness.cluster.add(externalSecret('shop/panel', ['shop/panel#TZ']));
+    const todo = async () => wordsOf(await harness.ask('secret todo shop'));
+
+    await harness.ask('secret leaked shop/panel --confirm');
+    expect(await todo()).toContain('TZ in shop/panel has leaked, but looks like a setting');
+
+    await harness.ask('secret policy shop/panel TZ --location not-secret --confirm');
+    expect(await todo()).not.toContain('TZ');
+  });
+
   test('says that old dynamic credentials stay valid', async () => {
     const harness = openHarness();
     const dynamicRoles = [{ mount: 'database' as VaultMount, name: 'reports' as RoleName }];

@@ -59,7 +59,8 @@ describe('a new key for an existing secret', () => {
       externalSecret('media/plex', ['media/plex'], { template: { takes, settled: true }, templateKeys });
     harness.vault.put('media/plex', { claim: 'x' });
     harness.cluster.add(plex(takesBefore, ['CLAIM']));
-    await harness.ask('secret new media/plex token --category application');
+    const card = await harness.ask('secret new media/plex token --category application');
+    expect(wordsOf(card)).not.toContain('pick up the new keys');
     harness.gitHost.merge(1);
     // A chart's Kustomization is applied before its HelmRelease is upgraded, which may never happen.
     const { externalSecret: read } = harness.cluster;

@@ -1,7 +1,7 @@
 /** Stops work that nobody has confirmed for a Vault that may have lost data, in any process. */
 
 import { type Call, within } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError } from '../../core/errors.ts';
@@ -91,13 +91,7 @@ function probe(options: HoldOptions, view: View, state: DataState, call: Call): 
   const observer = new DataObserver({ ...options, instance, mounts: dataMountsOf(view) });
   return within(call, probeTimeoutMs, 'comparing Vault’s data', async (limited) =>
     observer.probe(await view.vault.replicas(limited), state, limited),
-  ).then(
-    (seen) => seen && seen.code !== 'intact',
-    (error: unknown) => {
-      if (!isRecoverable(error, call)) throw error;
-      return undefined;
-    },
-  );
+  ).then((seen) => seen && seen.code !== 'intact', fallBackTo(undefined, call));
 }
 
 export function dataLostError(vault: string | undefined): ChatelaineError {

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { type Call, within } from '../../core/async/call.ts';
-import { attempt, isRecoverable } from '../../core/async/interruption.ts';
+import { attempt, fallBackTo } from '../../core/async/interruption.ts';
 import { StoredActor } from '../../core/names/names.ts';
 import type { RecordKind, RecordStore } from '../../engine/records/records.ts';
 import { isFromTerminal } from '../../engine/records/signature.ts';
@@ -101,10 +101,7 @@ export async function readOpenLosses(records: RecordStore, call: Call): Promise<
 
 /** For callers that also read the freezes, and so already report Leases that can't be read. */
 export function readKnownLosses(source: LossSource): Promise<readonly OpenLoss[]> {
-  return readOnce(source).then(openLossesIn, (error: unknown) => {
-    if (!isRecoverable(error, source.call)) throw error;
-    return [];
-  });
+  return readOnce(source).then(openLossesIn, fallBackTo([], source.call));
 }
 
 export async function readConfirmation(

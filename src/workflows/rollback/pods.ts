@@ -10,7 +10,7 @@ import {
 import { workloadNameOf } from '../../changes/delivery/steps/prepare.ts';
 import { findPodProblem } from '../../changes/verdict/pod-health.ts';
 import { valueReadAt } from '../../changes/verdict/pod-values.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import type { Pod } from '../../core/ports/pods.ts';
 import { withClause } from '../../core/reasons/reason.ts';
@@ -27,13 +27,10 @@ async function listPods(
   context: RecheckContext,
   consumer: ConsumerProgress,
 ): Promise<readonly Pod[] | undefined> {
-  try {
+  return attempt(context.call, async () => {
     const pods = await context.workloads.pods(workloadNameOf(consumer), context.within(listTimeoutMs));
     return pods.filter(({ phase }) => phase !== 'evicted');
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    return undefined;
-  }
+  }).recover(() => undefined);
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Tells a delivery that an operation is still checking from one that was left unverified. */
 
 import { vaultLockKey } from '../../changes/write/vault-lock.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import { findLockedKeys } from '../../engine/locks.ts';
 import type { Context } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
@@ -15,17 +15,9 @@ export async function findBusyPaths(
   paths: readonly string[],
 ): Promise<ReadonlySet<string>> {
   if (paths.length === 0) return new Set();
-  try {
-    const locked = await findLockedKeys(
-      records,
-      paths.map((path) => vaultLockKey(vault, path)),
-      call,
-    );
-    return new Set(paths.filter((path) => locked.has(vaultLockKey(vault, path))));
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return new Set();
-  }
+  const keys = paths.map((path) => vaultLockKey(vault, path));
+  const locked = await findLockedKeys(records, keys, call).catch(fallBackTo(new Set<string>(), call));
+  return new Set(paths.filter((path) => locked.has(vaultLockKey(vault, path))));
 }
 
 /** Marks the unverified deliveries that are still running. They need no action yet. */

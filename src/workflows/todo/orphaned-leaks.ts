@@ -1,7 +1,7 @@
 /** Keeps a leak on the to-do list after the last ExternalSecret has stopped reading its path, or the path was deleted. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt, fallBackTo } from '../../core/async/interruption.ts';
 import { isNameOf } from '../../core/names/locate.ts';
 import { formatObjectName, VaultPath } from '../../core/names/names.ts';
 import type { SecretSync } from '../../core/ports/secret-sync.ts';
@@ -27,7 +27,7 @@ export async function readOrphanedWork(
   call: Call,
 ): Promise<OrphanedWork> {
   if (records.length === 0) return { items: [], dismissed: [], gaps: [] };
-  try {
+  return attempt(call, async () => {
     const orphaned = await leakedPaths.findOrphaned(records, secretSync, call);
     const problem = orphaned.find((each) => each.problem !== undefined)?.problem;
     const all = orphaned.flatMap((each) => [...itemsOf(each), ...itemsOfCopies(each)]);
@@ -35,10 +35,7 @@ export async function readOrphanedWork(
       each.dismissal ? 'dismissed' : 'items',
     );
     return { items, dismissed, gaps: gapsOf(problem) };
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return { items: [], dismissed: [], gaps: gapsOf(error.problem) };
-  }
+  }).recover((error) => ({ items: [], dismissed: [], gaps: gapsOf(error.problem) }));
 }
 
 function gapsOf(problem: string | undefined): readonly string[] {
@@ -84,10 +81,7 @@ export async function updateLeakedPaths(
   context: TrackingContext,
 ): Promise<void> {
   const { call } = context;
-  const { paths } = await new LeakedObjects(records).list(call).catch((error: unknown) => {
-    if (!isRecoverable(error, call)) throw error;
-    return { paths: [] };
-  });
+  const { paths } = await new LeakedObjects(records).list(call).catch(fallBackTo({ paths: [] }, call));
   const leaked = open.flatMap(({ kind, role, target, ...item }) => {
     const path = VaultPath.safeParse(item.path).data;
     return kind === 'leaked' && role === undefined && path !== undefined ? { path, target } : [];

@@ -8,7 +8,6 @@ import { ChatelaineError } from '../../../core/errors.ts';
 import { utcDate } from '../../../core/expiry-date.ts';
 import type { IssuerEntry } from '../../../core/ports/issuers.ts';
 import { singlePath } from '../../../engine/permissions/visible-secrets.ts';
-import { clearRecipe } from '../../../keys/answer/answer.ts';
 import { secretKeysAmong } from '../../../keys/metadata/locations.ts';
 import { assertNoRefusal, RefusalError } from '../../../keys/refusals/refusal-error.ts';
 import { existingKeyNames } from '../../../keys/selection/existing.ts';
@@ -18,7 +17,7 @@ import { chooseKeys } from '../../../keys/selection/select.ts';
 import { keyStateOf, setupOf } from '../../../keys/state/read.ts';
 import type { RotationRequest } from '../kinds/definition.ts';
 import { checkRotatePermission } from '../kinds/kv.ts';
-import { chooseRecipe, choosesFormat } from '../kinds/kv-recipes.ts';
+import { choosesFormat, keysToGenerate } from '../kinds/kv-recipes.ts';
 import type { CredentialRotationState } from './state.ts';
 
 /** Throws if the rotation is refused. Changes nothing. */
@@ -39,25 +38,8 @@ export async function planCredentialRotation(
   });
   if (method === 'replace' && plan.state.destroysPrevious) throw keepsOneVersionError(secret.name, entry);
   const { metadata, tree } = plan;
-  const structure = {
-    target: secret.name,
-    path,
-    tree,
-    metadata,
-    readers: context.secretSync.readersOf(path),
-  };
   const keys = plan.keys.map((name) => chooseKey(tree, name));
-  const generated =
-    method === 'apply'
-      ? plan.answers.map((answer) => ({
-          ...chooseKey(tree, answer.key),
-          recipe: clearRecipe(
-            answer,
-            request.attendance,
-            chooseRecipe(context, { ...structure, workloads: plan.workloads }, answer, recipeOptions),
-          ),
-        }))
-      : undefined;
+  const generated = method === 'apply' ? keysToGenerate(context, request, plan) : undefined;
   const { before } = plan.state;
   const { unrevoked, fallback, hasLeakedIn } = keyStateOf(setupOf(context, path), metadata, entry.secretKey);
   const oldest = Math.min(before, ...unrevoked);

@@ -2,19 +2,21 @@
 
 import { findFluxDanger, lettersAndDigits } from '../../../changes/checks/substitution.ts';
 import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
+import type { VersionPlan } from '../../../changes/operations/version/plan.ts';
 import type { KeyName } from '../../../core/names/names.ts';
 import type { Workload } from '../../../core/ports/workloads.ts';
 import type { NoteCode } from '../../../core/request-notes.ts';
 import { quoteIfWord } from '../../../core/text.ts';
-import type { KeyAnswer } from '../../../keys/answer/answer.ts';
+import { clearRecipe, type KeyAnswer } from '../../../keys/answer/answer.ts';
 import { noteUnfitFormat } from '../../../keys/answer/unfit-format.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { readRecipe } from '../../../keys/metadata/recipes.ts';
-import type { SecretStructure } from '../../../keys/selection/nested.ts';
+import { chooseKey, type SecretStructure } from '../../../keys/selection/nested.ts';
 import { breaksUrl } from '../../../keys/selection/template-uses.ts';
 import { decodingsOf, fitRecipeToDecoding, isDecoded } from '../../../keys/values/decoding.ts';
 import { createRecipe, type Recipe, recipeProblem } from '../../../keys/values/generate.ts';
-import type { RecipeOptions } from './definition.ts';
+import type { RecipeOptions, RotationRequest } from './definition.ts';
+import type { KvRotationState } from './kv-state.ts';
 
 type Formats = Pick<KeyAnswer, 'key' | 'format' | 'requiredFormat' | 'isFormatCorrected'>;
 
@@ -22,6 +24,20 @@ export interface SecretToRotate extends SecretStructure {
   readonly metadata: StoredEntries;
   /** Absent if the delivery isn't planned yet. */
   readonly workloads?: readonly Workload[];
+}
+
+/** Returns the keys of a planned version, each with its recipe. Throws if a value can't be generated. */
+export function keysToGenerate(
+  context: PlanContext,
+  { secret, attendance, recipeOptions = {} }: RotationRequest,
+  { state: { path }, tree, metadata, workloads, answers }: VersionPlan,
+): KvRotationState['properties'] {
+  const readers = context.secretSync.readersOf(path);
+  const structure = { target: secret.name, path, tree, metadata, readers, workloads };
+  return answers.map((answer) => ({
+    ...chooseKey(tree, answer.key),
+    recipe: clearRecipe(answer, attendance, chooseRecipe(context, structure, answer, recipeOptions)),
+  }));
 }
 
 /** Throws if the options are unusable, or if an ExternalSecret would corrupt the values. */

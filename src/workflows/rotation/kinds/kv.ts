@@ -30,12 +30,11 @@ import { namespaceOf, VaultPath } from '../../../core/names/names.ts';
 import type { MetadataPatch } from '../../../core/ports/vault.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import { singlePath } from '../../../engine/permissions/visible-secrets.ts';
-import { cautionsOf, clearRecipe, type KeyAnswer } from '../../../keys/answer/answer.ts';
+import { cautionsOf, type KeyAnswer } from '../../../keys/answer/answer.ts';
 import { describeKeyReason } from '../../../keys/answer/reason.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { locationsPatch, readLocations } from '../../../keys/metadata/locations.ts';
 import { recipesPatch } from '../../../keys/metadata/recipes.ts';
-import { chooseKey } from '../../../keys/selection/nested.ts';
 import { generate } from '../../../keys/values/generate.ts';
 import { type BatchReason, loginReasons, ownValuesReason } from './batch-reasons.ts';
 import {
@@ -46,7 +45,7 @@ import {
   unverifiedResult,
   withReasons,
 } from './definition.ts';
-import { chooseRecipe, choosesFormat } from './kv-recipes.ts';
+import { choosesFormat, keysToGenerate } from './kv-recipes.ts';
 import { saferAction } from './kv-safer-action.ts';
 import { KvRotationState } from './kv-state.ts';
 
@@ -135,30 +134,15 @@ async function planKvRotation(context: PlanContext, request: RotationRequest): P
   const path = singlePath(secret, context.vault.mount);
   const hasFormat = recipeOptions.kind !== undefined;
   const plan = await planVersion(context, { ...request, path, action: 'rotate', hasFormat });
-  const { metadata, tree } = plan;
-  const structure = {
-    target: secret.name,
-    path,
-    tree,
-    metadata,
-    readers: context.secretSync.readersOf(path),
-  };
   noteClients(context, path, plan.answers);
   const cautions = plan.answers.flatMap(cautionsOf);
   const state: KvRotationState = {
     ...plan.state,
-    properties: plan.answers.map((answer) => ({
-      ...chooseKey(tree, answer.key),
-      recipe: clearRecipe(
-        answer,
-        request.attendance,
-        chooseRecipe(context, { ...structure, workloads: plan.workloads }, answer, recipeOptions),
-      ),
-    })),
+    properties: keysToGenerate(context, request, plan),
     location,
     rollback: request.rollback,
     ...(choosesFormat(recipeOptions) && { isFormatChosen: true }),
-    ...(cautions.length > 0 && { cautions: cautions }),
+    ...(cautions.length > 0 && { cautions }),
   };
   checkRotatePermission({ ...context, state });
   return state;

@@ -37,18 +37,9 @@ export async function runDoctor(
   const { rawArgs, errors } = parseWords(doctor, words);
   if (errors.length > 0 || checkArguments(doctor, rawArgs).args === undefined) {
     const isHelp = words.includes('--help') || words.includes('help');
-    print(
-      context,
-      reportUsage(
-        isHelp
-          ? helpFor(doctor)
-          : {
-              ...helpFor(doctor),
-              state: 'failure',
-              title: `Couldn’t check the installation: ${errors.join('; ')}`,
-            },
-      ),
-    );
+    const help = helpFor(doctor);
+    const title = `Couldn’t check the installation: ${errors.join('; ')}`;
+    print(context, reportUsage(isHelp ? help : { ...help, state: 'failure', title }));
     return isHelp ? exitCodes.done : exitCodes.usage;
   }
   const { loaded, fileFindings } = readConfiguration(options.config);

@@ -7,6 +7,7 @@ import { attempt, fallBackTo } from '../../core/async/interruption.ts';
 import { type Clock, systemClock } from '../../core/clock.ts';
 import { formatObjectName, type KeyName, type ObjectName, type VaultPath } from '../../core/names/names.ts';
 import { type DoctorCheck, type Finding, findingsFor } from '../../core/ports/doctor.ts';
+import type { FleetMount } from '../../core/ports/fleet.ts';
 import type { AmbiguousPath, IssuerEntry } from '../../core/ports/issuers.ts';
 import type { LoginCheck } from '../../core/ports/login-checks.ts';
 import type { Vault } from '../../core/ports/vault.ts';
@@ -34,33 +35,26 @@ export function issuerChecks(
   const mounts = mountsOfVaults(configuration, layout, layout.home).map(({ mount }) =>
     connections.clusterOf(layout.home, mount),
   );
+  const inEachMount = async (
+    check: (vault: Vault, mount: FleetMount) => Promise<readonly Finding[]>,
+  ): Promise<readonly Finding[]> =>
+    (await Promise.all(layout.mounts.map((mount) => check(connections.vaultOf(mount).vault, mount)))).flat();
   const inspect = async (call: Call): Promise<readonly Finding[]> => {
-    const entries = await Promise.all(
-      layout.mounts.flatMap((mount) =>
-        issuerEntriesIn(configuration, mount).map((entry) =>
-          checkEntry(connections.vaultOf(mount).vault, entry, call),
-        ),
-      ),
+    const entries = await inEachMount((vault, mount) =>
+      Promise.all(issuerEntriesIn(configuration, mount).map((entry) => checkEntry(vault, entry, call))),
     );
-    const logins = await Promise.all(
-      layout.mounts.map((mount) =>
-        checkLoginKeys(connections.vaultOf(mount).vault, loginChecksIn(configuration, mount), {
-          call,
-          now: clock.now(),
-        }),
-      ),
+    const logins = await inEachMount((vault, mount) =>
+      checkLoginKeys(vault, loginChecksIn(configuration, mount), { call, now: clock.now() }),
     );
-    const ambiguous = await Promise.all(
-      layout.mounts.map((mount) =>
-        checkAmbiguousPaths(connections.vaultOf(mount).vault, ambiguousPathsIn(configuration, mount), call),
-      ),
+    const ambiguous = await inEachMount((vault, mount) =>
+      checkAmbiguousPaths(vault, ambiguousPathsIn(configuration, mount), call),
     );
     await Promise.all(mounts.map(({ objects }) => objects.waitForCaches(call)));
     const seesAllMounts = mounts.length === layout.mounts.length;
     return [
       ...entries,
-      ...logins.flat(),
-      ...ambiguous.flat(),
+      ...logins,
+      ...ambiguous,
       ...issuers.flatMap(({ secretName: name }) =>
         name === undefined ? [] : checkAdminSecret({ namespace, name }, mounts, seesAllMounts),
       ),

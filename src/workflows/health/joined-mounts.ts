@@ -14,20 +14,14 @@ export function resyncPortOf(ports: readonly ResyncPort[]): ResyncPort {
   if (second === undefined) return first;
   const portOf = (name: ObjectName): ResyncPort =>
     ports.find((port) => port.externalSecret(name) !== undefined) ?? first;
+  // Remove duplicates, because an ExternalSecret or a store can belong to several mounts.
+  const fromAll = <T>(list: (port: ResyncPort) => readonly T[], keyOf: (each: T) => string): readonly T[] =>
+    uniqueBy(ports.flatMap(list), keyOf);
   return {
-    // Remove duplicates, because an ExternalSecret or a store can belong to several mounts.
-    externalSecrets: () =>
-      unique(
-        ports.flatMap((port) => port.externalSecrets()),
-        formatObjectName,
-      ),
-    stores: (scope) =>
-      unique(
-        ports.flatMap((port) => port.stores(scope)),
-        storeKey,
-      ),
+    externalSecrets: () => fromAll((port) => port.externalSecrets(), formatObjectName),
+    stores: (scope) => fromAll((port) => port.stores(scope), storeKey),
     failures: async (call) =>
-      unique((await Promise.all(ports.map((port) => port.failures(call)))).flat(), formatObjectName),
+      uniqueBy((await Promise.all(ports.map((port) => port.failures(call)))).flat(), formatObjectName),
     externalSecret: (name) => portOf(name).externalSecret(name),
     forceSync: (target, mark, call) => portOf(target).forceSync(target, mark, call),
     awaitSync: (ticket, call) => portOf(ticket.name).awaitSync(ticket, call),
@@ -42,10 +36,6 @@ export function resyncPortOf(ports: readonly ResyncPort[]): ResyncPort {
 
 function storeKey({ kind, cluster, namespace, name }: StoreName): string {
   return JSON.stringify([kind, cluster, namespace, name]);
-}
-
-function unique<T>(all: readonly T[], keyOf: (each: T) => string): readonly T[] {
-  return uniqueBy(all, keyOf);
 }
 
 export type ResyncPort = Pick<

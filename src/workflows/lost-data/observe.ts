@@ -162,11 +162,7 @@ export class DataObserver {
   }
 
   #hasServedSecrets(): boolean {
-    return this.#sources.mounts.some(
-      ({ cluster, secretSync }) =>
-        cluster.health().ready &&
-        secretSync.externalSecrets().some(({ refreshTime }) => refreshTime !== undefined),
-    );
+    return this.#currentSecrets().some((all) => all.some(({ refreshTime }) => refreshTime !== undefined));
   }
 
   async #compare(

@@ -55,16 +55,11 @@ export function rollbackCard(rollback: RollbackState, status: OperationStatus, p
     ...refused.flatMap((each) => notRestoredLines(each, items)),
     ...obstacleLines(origin, state, policy),
   ];
-  const cards = restored.flatMap((item) =>
-    item.restore
-      ? withCredentials(
-          restoredCard(item, item.restore, status, items),
-          item.restore,
-          { ...status, fault: item.fault },
-          '',
-        )
-      : [],
-  );
+  const cards = restored.flatMap((item) => {
+    const { restore, fault } = item;
+    const own = { ...status, fault };
+    return restore ? withCredentials(restoredCard(item, restore, own, items), restore, own, '') : [];
+  });
   const main = cards.find((card) => card.state === 'failure') ?? cards[0];
   if (main === undefined) return withLines(origin.card(state, originStatus), reasons);
   const rest = origin.describeRest?.(
@@ -206,10 +201,9 @@ function manualLines(item: RollbackItem, all: readonly RollbackItem[]): readonly
 function restoredCard(
   item: RollbackItem,
   restore: RestoreState,
-  outer: OperationStatus,
+  status: OperationStatus,
   all: readonly RollbackItem[],
 ): Card {
-  const status = { ...outer, fault: item.fault };
   const { lines = [], ...card } = restoreDeliveryCard(restore, status, pauseLines(restore));
   const failure = describeFailure(item, status);
   if (restore.write.version === undefined)

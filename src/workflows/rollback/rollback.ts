@@ -291,10 +291,9 @@ function findLaterChange(
   const { items, origin: stored } = context.state;
   const { origin, state } = openOrigin(context.state, origins);
   const deliveries = restoreDeliveries(context.state);
-  const intervalMs = watchIntervalMs([
-    ...deliveries.flatMap(({ consumers }) => consumers),
-    ...origin.deliveries(state).flatMap(({ consumers }) => consumers),
-  ]);
+  const intervalMs = watchIntervalMs(
+    [...deliveries, ...origin.deliveries(state)].flatMap(({ consumers }) => consumers),
+  );
   return poll(context, { intervalMs, timeoutMs }, async () => {
     const changes = await watchDeliveries(context, deliveries, 0);
     if (changes !== undefined)

@@ -150,25 +150,23 @@ export async function planScheduledItem(
   options: BatchOptions,
 ): Promise<PlannedRotation> {
   const { target } = item;
+  const activity = `rotating ${target}`;
   await assertKeepsWorkingValue(context, item);
   const notes = collectNotes();
   const planned = await planItem({ ...context, addNote: notes.add }, item, options);
   if ([...planned.state.readers, ...planned.state.consumers].some(isHeldForOtherKey))
-    throw new RefusalError({ code: 'restart-held', target }, `rotating ${target}`);
+    throw new RefusalError({ code: 'restart-held', target }, activity);
   if (planned.state.consumers.some(isStuckServer))
-    throw new RefusalError({ code: 'server-not-restartable', target }, `rotating ${target}`);
+    throw new RefusalError({ code: 'server-not-restartable', target }, activity);
   const { missing, error } = await findKeysThatWorkloadsLack(
     changeOf(planned.kind.operation, planned.state),
     context,
   );
   const [lacking] = missing;
   if (lacking !== undefined)
-    throw new RefusalError(
-      { code: 'workload-lacks-key', target, holder: lacking.holder },
-      `rotating ${target}`,
-    );
+    throw new RefusalError({ code: 'workload-lacks-key', target, holder: lacking.holder }, activity);
   const problems = notes.list().find(({ code }) => code === 'undeliverable')?.names;
-  assertNoRefusal([problems && { code: 'undeliverable', target, problems }], `rotating ${target}`);
+  assertNoRefusal([problems && { code: 'undeliverable', target, problems }], activity);
   // The gate only warns of a lasting error, which would otherwise stop this key's rotations for good.
   if (error && isVaultOutage(error)) throw error;
   return planned;

@@ -5,14 +5,12 @@ import { deliveryInventory } from '../../../changes/delivery/inventory.ts';
 import { uniqueHolders } from '../../../changes/delivery/other-holders.ts';
 import { type PlanContext, planContextOf } from '../../../changes/delivery/plan/context.ts';
 import { unaccountedSecrets } from '../../../changes/delivery/unused-secrets.ts';
-import { visibilityFor } from '../../../changes/delivery/visible-state.ts';
 import { findUnrestartedWorkloads } from '../../../changes/leaks/holders.ts';
 import { isVisible } from '../../../changes/verdict/inventory.ts';
 import { unusedSecretLines } from '../../../changes/verdict/inventory-cards.ts';
 import { attempt } from '../../../core/async/interruption.ts';
 import { childContext, runChild } from '../../../engine/child.ts';
 import type { Context, StepContext } from '../../../engine/operation.ts';
-import { visibleNamespaces } from '../../../engine/permissions/permissions.ts';
 import { retractedKeysPatch } from '../../../keys/metadata/delivered-keys.ts';
 import { extendedMarkPatch } from '../../../keys/metadata/leaked-versions.ts';
 import { updateHistory } from '../../../keys/metadata/update.ts';
@@ -63,13 +61,9 @@ async function findOpenItem(context: Context, { item }: RunningRotation): Promis
   }).recover(() => undefined);
 }
 
-function unusedSecretReason({
-  state: delivery,
-  permissions,
-  actor,
-}: StepContext<SingleDeliveryState>): BatchReason | undefined {
-  const canSee = visibilityFor(delivery, { maySee: visibleNamespaces(permissions, actor) });
-  const secrets = deliveryInventory(delivery).filter(
+function unusedSecretReason(context: StepContext<SingleDeliveryState>): BatchReason | undefined {
+  const canSee = requesterVisibility(context);
+  const secrets = deliveryInventory(context.state).filter(
     (each) => each.state === 'no-workload' && isVisible(each, canSee),
   );
   const text = unusedSecretLines(secrets).join(' ');

@@ -69,7 +69,8 @@ async function planStaticRoleRotation(
   checkRoleOptions(context, request);
   const { permissions, actor, vault, secretSync, call } = context;
   const target = secret.name;
-  permissions.require(actor, 'rotate', { namespace: secret.target.namespace, role });
+  const scope = { namespace: secret.target.namespace, role };
+  permissions.require(actor, 'rotate', scope);
   const { user, connection, lastRotation } = await vault.staticRole(role, call);
   const idleUser = await findUserPairOfIdleRole(context, role);
   const readers = secretSync.readersOfRole(role);
@@ -82,11 +83,7 @@ async function planStaticRoleRotation(
     recipients,
     request: { ...choicesOf(request), isPassword: true, locksOutOldPods: true, activity },
   });
-  permissions.require(actor, 'rotate', {
-    namespace: secret.target.namespace,
-    role,
-    holders: otherHoldersOf(delivery),
-  });
+  permissions.require(actor, 'rotate', { ...scope, holders: otherHoldersOf(delivery) });
   return {
     ...delivery,
     target,

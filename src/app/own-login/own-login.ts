@@ -47,7 +47,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     token = '',
     assumed,
   } = await openOwnAccess(options, { mayWrite: gate.mayWrite, storeAddress });
-  const { context } = assumed();
+  const { context } = assumed;
   const search = {
     surveyor,
     context,
@@ -65,7 +65,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     gate,
     yes,
     isGuided,
-    withAccess: (card, isAsked) => withAccess(card, assumed(), isAsked),
+    withAccess: (card, isAsked) => withAccess(card, assumed, isAsked),
     async checkPlan(request, steps) {
       const wayBack = await checkPlan({ ...runner, surveyor, call }, steps);
       const { expires } = runner.home.vault.session();
@@ -74,7 +74,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     },
     confirmVault: () =>
       (vaultConfirmation ??= confirmVault(
-        assumed(),
+        assumed,
         { ...options, isGuided, surveyor, vault: runner.home.vault },
         call,
       )),
@@ -88,7 +88,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
       const answer = await converse(conversationWith(runner), request);
       const { card, refusal } = answer;
       // The wrong context or address is a likely cause.
-      return card && refusal ? { ...answer, card: withMoreLines(card, describeAccess(assumed())) } : answer;
+      return card && refusal ? { ...answer, card: withMoreLines(card, describeAccess(assumed)) } : answer;
     } catch (error) {
       if (!isKnownError(error)) throw error;
       return refusedAnswer(request, error);

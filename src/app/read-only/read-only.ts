@@ -55,7 +55,7 @@ export async function openReadOnlyMode(
       run: async (request) =>
         withAssumptions(
           await dispatcher.run(request),
-          { ...assumed(), isBrief },
+          { ...assumed, isBrief },
           isForOwnLogin(request.command.name, request.rawArgs),
           hasOwnLogin,
         ),
@@ -73,7 +73,7 @@ interface OpenedAccess extends Pick<StartOptions, 'loaded'> {
   readonly surveyor: Surveyor;
   readonly network: Network;
   readonly token: string | undefined;
-  readonly assumed: () => Assumptions;
+  readonly assumed: Assumptions;
 }
 
 /** The connection to the cluster closes with the runner that gets `own`. Throws config-invalid and cluster errors. */
@@ -127,7 +127,7 @@ export async function openOwnAccess(
       surveyor,
       network,
       token,
-      assumed: () => assumed,
+      assumed,
     };
   } catch (error) {
     await surveyor.close();

@@ -58,29 +58,19 @@ interface DueRotations {
  * a workspace member. If the start is refused, this says so once.
  */
 async function rotateDue(
-  {
-    configuration,
-    operations,
-    fleet,
-    records,
-    freezes,
-    guards,
-    checkMember,
-    surface,
-    clock,
-    log,
-  }: ScheduleContext,
+  context: ScheduleContext,
   { due, by, night, place, view }: DueRotations,
   call: Call,
 ): Promise<ScheduledOutcome> {
+  const { operations, records, freezes, guards, surface, clock, log } = context;
   const store = { records, storedView: view, call, log };
   const requestId = requestIdOf(
     [night, by, ...(view === undefined ? [] : [view.vault, view.mount])].join(' '),
   );
   try {
-    const actor = await checkMember(by);
-    const settings = configuration.limits;
-    const ports = openStoredView(fleet, view);
+    const actor = await context.checkMember(by);
+    const settings = context.configuration.limits;
+    const ports = openStoredView(context.fleet, view);
     return await startDueRotations(
       {
         ...ports,

@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import { z } from 'zod';
 import { keyPaths } from '../../adapters/clients/vault/read.ts';
-import type { Encoding, LineWrite, SecretSource, WriteLine } from '../../changes/entry/line.ts';
+import type { Encoding, LineWrite, SecretKey, SecretSource, WriteLine } from '../../changes/entry/line.ts';
 import type { KeyPath, SecretValues, Tree } from '../../core/ports/vault.ts';
 import { quote } from '../../core/sanitize.ts';
 import { SecretValue } from '../../core/secret-value.ts';
@@ -116,10 +116,9 @@ function assertHasKeys({ writes }: WriteLine, secrets: ReadonlyMap<string, Secre
 function placesOf(
   { writes, isRepair }: WriteLine,
   { except = [] }: SecretSource,
-  { secret, key, mayStay }: { readonly secret: string; readonly key: string; readonly mayStay: boolean },
+  { secret, key, mayStay }: SecretKey & { readonly mayStay: boolean },
 ): readonly Place[] {
-  const isThisKey = (each: { readonly secret: string; readonly key: string } | undefined): boolean =>
-    each?.secret === secret && each.key === key;
+  const isThisKey = (each: SecretKey | undefined): boolean => each?.secret === secret && each.key === key;
   const named = writes.flatMap((write) =>
     write.keys.filter(({ from }) => isThisKey(from)).map(({ name, encoding }) => ({ write, name, encoding })),
   );

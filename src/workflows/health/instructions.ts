@@ -22,19 +22,21 @@ import {
   removedAdvice,
 } from '../../core/ports/vault-nodes.ts';
 import { plural } from '../../core/text.ts';
-import { canBeUnsealed, needsUnsealKeys } from './seal-state.ts';
+import { canBeUnsealed, needsUnsealKeys, type UnsealableReplica } from './seal-state.ts';
 import { autoUnsealLine, rejectedCertificateOf, sealedNamespaceOf } from './wording.ts';
 
 export function lastCheckLines(fault: VaultFault | undefined): readonly string[] {
   return fault === undefined ? [] : [`Last check: ${fault.why}.`];
 }
 
+type Addresses = ReadonlyMap<string, string>;
+
 export interface AdviceOptions {
   /**
    * The URL of each Vault node. Threat: a forged incident names a URL to which people then send their unseal keys. So
    * URLs come from the configuration, never from the stored state.
    */
-  readonly addresses: ReadonlyMap<string, string>;
+  readonly addresses: Addresses;
   /** The commands that stop External Secrets. */
   readonly stopCommands?: readonly Text[] | undefined;
 }
@@ -67,7 +69,7 @@ export function instructions(
 function unsealLines(
   replicas: readonly BrokenReplica[],
   { names, people }: { readonly names: readonly Inline[]; readonly people: number },
-  addresses: AdviceOptions['addresses'],
+  addresses: Addresses,
 ): readonly Text[] | undefined {
   const [first, ...others] = replicas
     .filter(needsUnsealKeys)
@@ -82,10 +84,7 @@ function unsealLines(
   ];
 }
 
-function deadNodeLines(
-  replicas: readonly BrokenReplica[],
-  addresses: AdviceOptions['addresses'],
-): readonly Text[] {
+function deadNodeLines(replicas: readonly BrokenReplica[], addresses: Addresses): readonly Text[] {
   const hasSilentPod = replicas.some(
     ({ name, state, certificate }) =>
       state === 'unreachable' &&
@@ -98,7 +97,7 @@ function deadNodeLines(
 /** The advice for nodes that respond, but aren't part of the cluster. */
 function rejoinLines(
   replicas: readonly BrokenReplica[],
-  addresses: AdviceOptions['addresses'],
+  addresses: Addresses,
 ): readonly (readonly Inline[])[] {
   const leader = addresses.get(replicas.find(({ state }) => state === 'active')?.name ?? '');
   const removed = replicas.flatMap(({ name, isRemoved }) => (isRemoved ? [[removedAdvice(name)]] : []));
@@ -122,7 +121,7 @@ function rejoinLines(
 function adviceWithoutKeys(
   replicas: readonly BrokenReplica[],
   names: readonly Inline[],
-  addresses: AdviceOptions['addresses'],
+  addresses: Addresses,
 ): readonly Text[] {
   const certificate = rejectedCertificateOf(replicas);
   if (certificate !== undefined) return [[...names, certificateAdvice[certificate]]];
@@ -152,10 +151,7 @@ function exitLines(replicas: readonly BrokenReplica[]): readonly Text[] {
  * Returns the advice after a failed auto-unseal: find the cause, then restart Vault. The restart is needed because
  * Vault requests its auto-unseal key only at startup.
  */
-function restartLines(
-  replicas: readonly BrokenReplica[],
-  addresses: AdviceOptions['addresses'],
-): readonly Text[] {
+function restartLines(replicas: readonly BrokenReplica[], addresses: Addresses): readonly Text[] {
   const pods = replicas
     .filter((node) => canBeUnsealed(node) || node.state === 'unreachable')
     .flatMap(({ name }) => podTarget(addresses.get(name) ?? '') ?? [])
@@ -189,7 +185,7 @@ function stopSyncLines(
  * Returns the advice for a Vault whose storage is empty: initialise it only if it is new. Threat: someone sees an
  * empty Vault at night and initialises it, abandoning data that could still be recovered.
  */
-function emptyStorageLines(names: readonly Inline[], addresses: AdviceOptions['addresses']): readonly Text[] {
+function emptyStorageLines(names: readonly Inline[], addresses: Addresses): readonly Text[] {
   const [address = ''] = addresses.values();
   const pod = podTarget(address);
   const onlyIfNew = 'Initialise Vault only if this is a new installation';
@@ -205,10 +201,7 @@ function emptyStorageLines(names: readonly Inline[], addresses: AdviceOptions['a
 }
 
 /** Troubleshooting advice for nodes that don't report what is wrong. */
-function troubleshootingLine(
-  replicas: readonly BrokenReplica[],
-  addresses: AdviceOptions['addresses'],
-): readonly Inline[] {
+function troubleshootingLine(replicas: readonly BrokenReplica[], addresses: Addresses): readonly Inline[] {
   const silent = replicas.find(({ state }) => state === 'unreachable') ?? replicas[0];
   const pod = podTarget(addresses.get(silent?.name ?? '') ?? '');
   const stays = replicas.some(({ state }) => state === 'active')
@@ -237,18 +230,7 @@ function describeHoldersNeeded(replica: BrokenReplica, people: number): string {
   return `${held}. Unsealing requires ${left}${more} keys${call}. Each key holder must run this command`;
 }
 
-type BrokenReplica = Pick<
-  Replica,
-  | 'name'
-  | 'state'
-  | 'unseal'
-  | 'unsealKey'
-  | 'sealedNamespace'
-  | 'certificate'
-  | 'isMigrating'
-  | 'isRemoved'
-  | 'isCutOff'
->;
+type BrokenReplica = UnsealableReplica & Pick<Replica, 'unseal' | 'certificate' | 'isMigrating' | 'isCutOff'>;
 
 function keysEntered({ unseal }: BrokenReplica): number {
   return unseal?.given ?? 0;

@@ -38,19 +38,11 @@ export async function askAboutKeys(
   context: PlanContext,
   secret: Secret,
   error: ChatelaineError,
-  request: Request,
-): Promise<CommandReply> {
-  return { ...(await questionFor(context, secret, error, request)), facts: () => errorFacts(error) };
-}
-
-async function questionFor(
-  context: PlanContext,
-  secret: Secret,
-  error: ChatelaineError,
   { keys, path: chosen, recipeOptions, command }: Request,
 ): Promise<CommandReply> {
   const { vault, secretSync, call } = context;
   const target = secret.name;
+  const facts: CommandReply['facts'] = () => errorFacts(error);
   const unknown = z.array(KeyName).parse(error.candidates ?? keys);
   const named = { target, properties: unknown, path: chosen };
   if (error instanceof RefusalError && error.refusal.code === 'issued-elsewhere') {
@@ -58,6 +50,7 @@ async function questionFor(
     return {
       card: { ...card, state: 'warning', actions: [enterValueAction(named), otherAction(named)] },
       assumption: vendorAssumption(error.refusal.key, error.refusal.origin),
+      facts,
     };
   }
   const path = singlePath(secret, vault.mount);
@@ -73,7 +66,7 @@ async function questionFor(
     const card = suspected.every(({ how }) => how === 'enter')
       ? privateKeyQuestion(own, suspected, confirmCommand)
       : encryptionKeyQuestion({ named: own, answers: suspected, isMarked: false, confirmCommand });
-    return { card };
+    return { card, facts };
   }
   // An answer may start the rotation without showing its plan, also for the keys that need no answer.
   noteClients(context, path, answersAt(context, structure, [...keys, ...unknown]));
@@ -83,5 +76,5 @@ async function questionFor(
     isGuessed: recipeOptions.kind === undefined && answer.format === undefined,
   }));
   const card = locationQuestion(named, asked, command(keys.length > 0 ? keys : unknown));
-  return { card, assumption: assumptionFor(answers) };
+  return { card, assumption: assumptionFor(answers), facts };
 }

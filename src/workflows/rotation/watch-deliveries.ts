@@ -23,17 +23,8 @@ export function watchDeliveries(
   return poll(context, { intervalMs, timeoutMs }, async () => {
     const changes = await mapConcurrently(deliveries, maxConcurrentDeliveries, async (delivery) => {
       const { index, view, consumers, written } = delivery;
-      const { clock, call, log, onGap } = context;
       const { workloads, vault } = context.portsFor(() => (written ? [written.path] : []), view);
-      const inView = {
-        workloads,
-        vault,
-        clock,
-        call,
-        log,
-        onGap,
-        within: (ms: number) => context.within(ms),
-      };
+      const inView = { ...context, workloads, vault };
       const changed = await (written
         ? watchVersion(inView, written, consumers, 0)
         : watchPods(inView, consumers, 0));

@@ -151,7 +151,7 @@ export function scheduledBatchState(
     due.flatMap((each) => (isRoleItem(each) ? [] : [each])),
     ({ path }) => path,
   );
-  const rotations: readonly ItemRotation[] = [
+  const rotations: ItemRotation[] = [
     ...[...byPath].flatMap(([path, all]) =>
       splitByIssuer(
         ports,
@@ -165,7 +165,7 @@ export function scheduledBatchState(
     scope: scheduledScope,
     isLeak: false,
     reason: 'scheduled rotation',
-    rotations: [...rotations],
+    rotations,
     left: [],
     since,
     settings: { ...settings },

@@ -72,12 +72,10 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
   }),
   'value-refused': ({ target, key }) => ({
     problem: `its server refuses the current value of ${key}, and would probably refuse another one too`,
-    state: 'Nothing was changed.',
     next: say`The schedule skips this key until its server accepts it. To see the next step, run ${suggest('secret status', { target })}.`,
   }),
   'restart-held': ({ target }) => ({
     problem: 'a restart would also deliver the new value of another key, which its server doesn’t have yet',
-    state: 'Nothing was changed.',
     next: say`The schedule skips this path until that change is finished. To see the next step, run ${suggest('secret status', { target })}.`,
   }),
   undeliverable: ({ target, problems }) => ({
@@ -86,7 +84,6 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
   }),
   'server-not-restartable': ({ target }) => ({
     problem: 'its server only reads the value when it starts, and Chatelaine can’t restart that server',
-    state: 'Nothing was changed.',
     next: say`The schedule skips this path until that is possible. To see why it isn’t, run ${suggest('secret uses', { target })}.`,
   }),
   'workload-lacks-key': ({ target, holder }) => ({
@@ -97,7 +94,6 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
   }),
   'working-version-dropped': ({ target, key, version }) => ({
     problem: `a new version could make Vault discard v${version}, the last one in which ${key} is known to work`,
-    state: 'Nothing was changed.',
     next: say`The schedule skips this path until a newer value of that key works. To see the next step, run ${suggest('secret status', { target })}.`,
   }),
   'encryption-key-dropped': ({ key, where, version, maxVersions }) => ({
@@ -205,32 +201,26 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
   'issued-elsewhere': describeIssued,
   'managed-by-issuer': ({ target, key, issuer }) => ({
     problem: `\`${key}\` has to be changed at its issuer, ${issuer}`,
-    state: 'Nothing was changed.',
     next: say`To rotate it on its own, run ${suggest('secret rotate', { target, properties: [key] })}.`,
   }),
   'password-not-set': ({ target, key, path, version }) => ({
     problem: `the newest \`${key}\` may not have been set in its database, so delivering it could lock the apps out`,
-    state: 'Nothing was changed.',
     next: say`Unless a rotation is still running, run ${suggest('secret undo', { target, path, version })}.`,
   }),
   'login-not-set': ({ target, key }) => ({
     problem: `the newest \`${key}\` may not have been set in its app, so delivering it could lock the clients out`,
-    state: 'Nothing was changed.',
     next: say`Unless a rotation is still running, run ${suggest('secret rotate', { target, properties: [key] })}.`,
   }),
   'issued-key-generated': ({ key, issuer }) => ({
     problem: `\`${key}\` comes from ${issuer}, which wouldn’t accept a generated value`,
-    state: 'Nothing was changed.',
     next: 'Create the first credential there, and add `--kind typed` to enter it.',
   }),
   'issuer-removed': ({ key, issuer }) => ({
     problem: `\`${key}\` was to be rotated at ${issuer}, which is no longer configured for it`,
-    state: 'Nothing was changed.',
     next: 'Add its entry to worker.issuers in the chart values, then try again.',
   }),
   'no-first-credential': ({ target, key, issuer }) => ({
     problem: `\`${key}\` has no value yet, and the worker can only replace an existing credential`,
-    state: 'Nothing was changed.',
     next: say`Create the first one at ${issuer}, then enter it: ${suggest('secret set', { target, properties: [key] })}.`,
   }),
   'half-of-key-pair': ({ key, pair }) => ({

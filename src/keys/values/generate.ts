@@ -126,14 +126,19 @@ export function createRecipe(options: { kind?: ValueKind; length?: number; alpha
     length: kind === 'uuid' ? defaultLengths.uuid : (options.length ?? defaultLengths[kind]),
     alphabet: options.alphabet ?? 'alphanumeric',
   };
-  const problem = unusableOption(recipe, options) ?? lengthProblem(recipe);
-  if (problem === undefined) return recipe;
-  throw new ChatelaineError({
+  const found = unusableOption(recipe, options) ?? lengthProblem(recipe);
+  if (found === undefined) return recipe;
+  throw badOption(found.argument ?? 'length', found.problem, found.next);
+}
+
+export function badOption(argument: string, problem: string, next: string): ChatelaineError {
+  return new ChatelaineError({
     code: 'bad-argument',
     activity: 'choosing what to generate',
+    problem,
     state: 'Nothing was changed.',
-    argument: 'length',
-    ...problem,
+    next,
+    argument,
   });
 }
 

@@ -4,15 +4,21 @@ import {
   createPrivateKey,
   createPublicKey,
   generateKeyPair as generateByNode,
-  type KeyObject,
+  type KeyPairKeyObjectResult,
 } from 'node:crypto';
 import { promisify } from 'node:util';
 import { bech32 } from '@scure/base';
 import { encodeBase64, hash } from 'bcryptjs';
-import { ChatelaineError } from '../../core/errors.ts';
 import { KeyName } from '../../core/names/names.ts';
 import { type Random, SecretValue } from '../../core/secret-value.ts';
-import { type Cleared, charactersFor, createRecipe, drawBytes, drawCharacters } from './generate.ts';
+import {
+  badOption,
+  type Cleared,
+  charactersFor,
+  createRecipe,
+  drawBytes,
+  drawCharacters,
+} from './generate.ts';
 
 export interface KeyPairRecipe {
   readonly kind: KeyPairKind;
@@ -200,13 +206,7 @@ async function generateRsa(modulusLength: number): Promise<Halves> {
 }
 
 /** PKCS #8 (RFC 5958) and SubjectPublicKeyInfo (RFC 5280), in PEM. */
-function exportPem({
-  privateKey,
-  publicKey,
-}: {
-  readonly privateKey: KeyObject;
-  readonly publicKey: KeyObject;
-}): Halves {
+function exportPem({ privateKey, publicKey }: KeyPairKeyObjectResult): Halves {
   return {
     secret: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
     other: publicKey.export({ type: 'spki', format: 'pem' }).toString(),
@@ -268,18 +268,7 @@ const keySuffixes: Record<KeyPairKind, readonly [string, string]> = {
 export function keyPairNames(kind: KeyPairKind, name: KeyName): readonly [KeyName, KeyName] {
   const [first, second] = keySuffixes[kind].map((ending) => KeyName.safeParse(`${name}${ending}`));
   if (first?.success && second?.success) return [first.data, second.data];
-  throw badArgument('properties', 'the name is too long for a key pair', 'Choose a shorter name.');
-}
-
-function badArgument(argument: string, problem: string, next: string): ChatelaineError {
-  return new ChatelaineError({
-    code: 'bad-argument',
-    activity: 'choosing what to generate',
-    problem,
-    state: 'Nothing was changed.',
-    next,
-    argument,
-  });
+  throw badOption('properties', 'the name is too long for a key pair', 'Choose a shorter name.');
 }
 
 /** Fills in the defaults. Throws bad-argument for text that would break the line it ends up in. */
@@ -290,14 +279,14 @@ export function createKeyPairRecipe(options: {
 }): KeyPairRecipe {
   const { kind, comment = 'chatelaine', user = 'admin' } = options;
   if (!/^[\x21-\x7e]{1,100}$/.test(comment)) {
-    throw badArgument(
+    throw badOption(
       'comment',
       'an SSH key comment must be a single word of up to 100 characters',
       'Use only letters, digits, `@` and `-`.',
     );
   }
   if (!/^[A-Za-z0-9._@-]{1,64}$/.test(user)) {
-    throw badArgument(
+    throw badOption(
       'user',
       'the username can only contain letters, digits, dots, underscores, @ signs and hyphens',
       'Choose a different username.',

@@ -12,6 +12,7 @@ import { keyPairsPatch, recipesPatch } from '../metadata/recipes.ts';
 import { namesAnotherSystem } from '../selection/named-like-login.ts';
 import {
   type Alphabet,
+  badOption,
   createRecipe,
   describeRecipe,
   generate,
@@ -86,14 +87,11 @@ export function valueSources(
   if (all.length > maxNewKeys) throw tooMany(all.length);
   const duplicate = all.find((name, at) => all.indexOf(name) !== at);
   if (duplicate === undefined) return sources;
-  throw new ChatelaineError({
-    code: 'bad-argument',
-    activity: 'choosing what to generate',
-    problem: `\`${duplicate}\` would be created twice`,
-    state: 'Nothing was changed.',
-    next: 'Specify each key only once. A key pair creates two keys, each with its own suffix.',
-    argument: 'properties',
-  });
+  throw badOption(
+    'properties',
+    `\`${duplicate}\` would be created twice`,
+    'Specify each key only once. A key pair creates two keys, each with its own suffix.',
+  );
 }
 
 function valueSource(
@@ -130,14 +128,11 @@ export function withLocations(
   }: { readonly location?: GeneratedLocation | undefined; readonly database?: string | undefined },
 ): ValueSource[] {
   if (location !== undefined && generatedSources(sources).length === 0) {
-    throw new ChatelaineError({
-      code: 'bad-argument',
-      activity: 'choosing what to generate',
-      problem: '`--location` only applies to generated values',
-      state: 'Nothing was changed.',
-      next: 'Remove `--location`, and classify the keys once they have values.',
-      argument: 'location',
-    });
+    throw badOption(
+      'location',
+      '`--location` only applies to generated values',
+      'Remove `--location`, and classify the keys once they have values.',
+    );
   }
   const known = location ?? (database === undefined ? undefined : 'shared');
   return sources.map((each) =>
@@ -169,14 +164,11 @@ export function keyNamesOf(sources: readonly ValueSource[]): readonly KeyName[] 
 }
 
 function tooMany(count: number): ChatelaineError {
-  return new ChatelaineError({
-    code: 'bad-argument',
-    activity: 'choosing what to generate',
-    problem: `that would create ${count} keys, and the limit per request is ${maxNewKeys}`,
-    state: 'Nothing was changed.',
-    next: 'Split them into two requests.',
-    argument: 'properties',
-  });
+  return badOption(
+    'properties',
+    `that would create ${count} keys, and the limit per request is ${maxNewKeys}`,
+    'Split them into two requests.',
+  );
 }
 
 export interface NewValues {

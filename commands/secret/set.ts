@@ -129,7 +129,7 @@ export const set = defineCommand({
     if (prompted !== undefined) return prompted;
     return context.valueRequests === undefined
       ? byHand(context, state, { choices: { mode, rereads } })
-      : enterOnPage(context, options, { state, requests: context.valueRequests });
+      : enterOnPage(context, options, state, context.valueRequests);
   },
 });
 
@@ -148,10 +148,8 @@ function futureDate(typed: string | undefined, now: number): string | undefined 
 async function enterOnPage(
   context: CommandContext,
   { mode, rereads, reason, regenerate, replaceEncryptionKey }: SetOptions,
-  {
-    state,
-    requests,
-  }: { readonly state: SetState; readonly requests: NonNullable<CommandContext['valueRequests']> },
+  state: SetState,
+  requests: NonNullable<CommandContext['valueRequests']>,
 ): Promise<CommandReply> {
   const { actor, replyTo, requestId, call, targetVault } = context;
   const fields = state.properties.map(({ name }) => name);

@@ -25,17 +25,15 @@ type AnswerFlag = 'rereads' | 'own-value';
  */
 export async function findAnsweredPath(
   context: CommandContext,
-  { target, keys, path: chosen }: AnswerTarget,
+  request: AnswerTarget,
   flag: AnswerFlag,
 ): Promise<{ readonly secret: Secret; readonly path: VaultPath }> {
-  const secret = await findSecretToChange(context, {
-    target,
-    permission: 'policy',
-    keys,
-    path: chosen,
-  }).catch((error: unknown) => {
-    throw isKnownError(error, 'no-such-property') ? notAKey(target, flag) : error;
-  });
+  const { target, keys } = request;
+  const secret = await findSecretToChange(context, { ...request, permission: 'policy' }).catch(
+    (error: unknown) => {
+      throw isKnownError(error, 'no-such-property') ? notAKey(target, flag) : error;
+    },
+  );
   const path = singlePath(secret, context.vault.mount);
   if (!(await areKeys(context, secret, path, keys))) throw notAKey(secret.name, flag);
   return { secret, path };

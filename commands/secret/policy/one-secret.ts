@@ -51,13 +51,8 @@ export async function changeOneSecret(
   request: PolicyRequest,
 ): Promise<CommandReply> {
   const { vault, call } = context;
-  const { target, keys, location, every, auto, expires, renewUrl, sharedDatabase, independent } = request;
-  const secret = await findSecretToChange(context, {
-    target,
-    permission: 'policy',
-    keys,
-    path: request.path,
-  });
+  const { keys, location, every, auto, expires, renewUrl, sharedDatabase, independent } = request;
+  const secret = await findSecretToChange(context, { ...request, permission: 'policy' });
   const roles = selectedRoles(secret, keys);
   if (roles.length > 0) return saveRolePolicy(context, secret, roles, request);
   const path = singlePath(secret, vault.mount);

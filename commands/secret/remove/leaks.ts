@@ -23,11 +23,8 @@ const maxKeysLength = 200;
 /** `keys` is empty if the whole secret is removed. */
 export async function findRemovedLeaks(
   context: CommandContext,
-  {
-    target,
-    keys,
-    isInVault,
-  }: { readonly target: string; readonly keys: readonly KeyName[]; readonly isInVault: boolean },
+  { target, keys }: { readonly target: string; readonly keys: readonly KeyName[] },
+  isInVault: boolean,
 ): Promise<RemovedLeaks> {
   const { cluster, secretSync, permissions, records, actor, view, call } = context;
   const secret =

@@ -79,7 +79,7 @@ export const remove = defineCommand({
     const { category } = removal.state.progress;
     const isInVault = isStoredInVault(category);
     const isPathUsed = path === undefined || path === removal.state.path || (isInVault && keys.length > 0);
-    const leaks = await findRemovedLeaks(context, { ...named, isInVault });
+    const leaks = await findRemovedLeaks(context, named, isInVault);
     const planned = withCardNotes(removal.state, [
       ...leaks.notes,
       ...unusedMountLines({ target, mount, category }),

@@ -6,7 +6,7 @@ import { uniqueHolders } from '../../../src/changes/delivery/other-holders.ts';
 import { findDatabaseUsage } from '../../../src/changes/delivery/plan/database-usage.ts';
 import { previewDelivery } from '../../../src/changes/delivery/plan/plan.ts';
 import { type Recipients, recipientsOfCredentials } from '../../../src/changes/delivery/plan/recipients.ts';
-import { type ConsumerProgress, formatWorkload } from '../../../src/changes/delivery/state.ts';
+import { formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { staleCacheLinesBesideHolders } from '../../../src/core/ports/cluster.ts';
 import { credentialsPath, newUserPath } from '../../../src/core/ports/vault.ts';
@@ -74,21 +74,18 @@ export const uses = defineCommand({
         ? []
         : [preview(dynamicRoles.map(newUserPath).join(', '), recipientsOfCredentials(context, [reader]))]),
     ]);
-    const consumers = uniqueConsumers(plans.flatMap((plan) => plan.consumers));
-    const planned = plans.flatMap((plan) => plan.readers);
-    const databaseUsers = plans.flatMap((plan) => plan.databaseUsers);
-    const staleCacheNotes = staleCacheLinesBesideHolders(context.cluster);
-    const others = uniqueHolders(plans.flatMap((plan) => plan.others ?? []));
-    const sources = plans.map(({ source }) => source);
     const all = {
       keys,
-      sources,
-      planned,
-      others,
-      databaseUsers,
+      sources: plans.map(({ source }) => source),
+      planned: plans.flatMap((plan) => plan.readers),
+      others: uniqueHolders(plans.flatMap((plan) => plan.others ?? [])),
+      databaseUsers: plans.flatMap((plan) => plan.databaseUsers),
       startupNotes,
-      consumers,
-      staleCacheNotes,
+      consumers: uniqueBy(
+        plans.flatMap((plan) => plan.consumers),
+        formatWorkload,
+      ),
+      staleCacheNotes: staleCacheLinesBesideHolders(context.cluster),
       unsupportedNotes: linesAboutKeys(reader, mount, keys),
       vaultProblem,
     };
@@ -106,10 +103,6 @@ export const uses = defineCommand({
     };
   },
 });
-
-function uniqueConsumers(consumers: readonly ConsumerProgress[]): readonly ConsumerProgress[] {
-  return uniqueBy(consumers, formatWorkload);
-}
 
 function usageFacts(secret: Secret, usage: VisibleUsage): ResultFacts {
   return {

@@ -58,6 +58,10 @@ export interface DatedVersion {
   readonly metadata: StoredEntries;
 }
 
+interface VersionReport extends ReadSummary {
+  readonly versions: readonly DatedVersion[];
+}
+
 /** `names` lists the ExternalSecrets that read the path or the role's password. */
 export interface OverdueRotation extends RotationPolicy {
   readonly path: string;
@@ -83,7 +87,7 @@ export function overdueName(rotation: PathReaders): string {
 /** How many changes `latest` returns. */
 const maxLatest = 10;
 
-interface CacheOptions {
+interface CacheOptions extends Pick<Catalog, 'issuers' | 'loginChecks' | 'rotationsPerDay'> {
   readonly vault: Pick<
     Vault,
     'annotate' | 'identity' | 'mount' | 'metadata' | 'versionKeys' | 'staticRole' | 'writeCount'
@@ -93,9 +97,6 @@ interface CacheOptions {
   readonly records: RecordStore;
   /** Undefined for the main Vault. */
   readonly vaultName?: string | undefined;
-  readonly issuers?: Catalog['issuers'];
-  readonly loginChecks?: Catalog['loginChecks'];
-  readonly rotationsPerDay?: Catalog['rotationsPerDay'];
 }
 
 /** The caches of each running bot, which has one record store, by mount. Mounts may have the same paths. */
@@ -136,31 +137,18 @@ export class MetadataCache {
   onErased: (() => void) | undefined;
   readonly #rolePolicies: RolePolicies;
   readonly #leaks: LeakedObjects;
-  readonly #vaultName: string | undefined;
-  readonly #configured: Pick<
-    Catalog,
-    'identity' | 'mount' | 'issuers' | 'loginChecks' | 'rotationsPerDay' | 'vault'
-  >;
-  readonly #clock: Clock;
+  readonly #options: CacheOptions;
   readonly #paths: ReadCache<VaultPath, PathFacts>;
   readonly #roles: ReadCache<string, Pick<CatalogRole, 'role' | 'status'>>;
 
-  constructor({ vault, clock, records, vaultName, issuers, loginChecks, rotationsPerDay }: CacheOptions) {
+  constructor(options: CacheOptions) {
+    const { vault, clock, records, vaultName } = options;
+    this.#options = options;
     this.#leaks = new LeakedObjects(records);
     const { erased } = this;
     const onRestored = (path: VaultPath): void =>
       void erased.set(path, { ...erased.get(path), hasOpenLeak: true });
-    this.leakedPaths = new LeakedPaths({ vault, records, vaultName, issuers, loginChecks, onRestored });
-    this.#vaultName = vaultName;
-    this.#configured = {
-      identity: vault.identity,
-      mount: vault.mount,
-      issuers,
-      loginChecks,
-      rotationsPerDay,
-      vault,
-    };
-    this.#clock = clock;
+    this.leakedPaths = new LeakedPaths({ ...options, onRestored });
     this.#rolePolicies = new RolePolicies(records, vaultName);
     const source = { clock, writeCount: (path: string) => vault.writeCount(path) };
     this.#paths = new ReadCache<VaultPath, PathFacts>({
@@ -186,6 +174,7 @@ export class MetadataCache {
 
   /** Returns what Vault says about every path and static role that these secrets read. */
   async catalog(secrets: readonly SyncedSecret[], call: Call, freshness?: Freshness): Promise<Catalog> {
+    const { vault, issuers, loginChecks, rotationsPerDay } = this.#options;
     const [paths, roles] = await Promise.all([
       this.#paths.readAll(readersByPath(secrets), call, freshness),
       this.#readRoles(secrets, call, freshness),
@@ -194,7 +183,12 @@ export class MetadataCache {
       ...joinCoverage([paths, roles]),
       paths: paths.found.map(({ path, readers, value: facts }) => ({ path, readers, facts })),
       roles: roles.found,
-      ...this.#configured,
+      identity: vault.identity,
+      mount: vault.mount,
+      issuers,
+      loginChecks,
+      rotationsPerDay,
+      vault,
     };
   }
 
@@ -223,7 +217,7 @@ export class MetadataCache {
   ): Promise<RotationReport> {
     const catalog = await this.catalog(secrets, call, freshness);
     const { checked, unreadable, why } = catalog;
-    return { checked, unreadable, why, overdue: findOverdue(catalog, this.#clock.now()) };
+    return { checked, unreadable, why, overdue: findOverdue(catalog, this.#options.clock.now()) };
   }
 
   /** A role whose policy or leak can't be read counts as unreadable. */
@@ -240,7 +234,7 @@ export class MetadataCache {
     if (isKnownError(stored)) return { ...unreadablePaths([...readers.keys()], stored.problem), found: [] };
     const [policies, { leaks, rejectedRecordOf }] = stored;
     const leakName = (role: string) =>
-      ({ kind: 'static-role', target: '', role, vault: this.#vaultName }) as const;
+      ({ kind: 'static-role', target: '', role, vault: this.#options.vaultName }) as const;
     const rejected = [...readers.keys()].flatMap((path) => {
       const policy = policies(path);
       const record = policy !== undefined && 'problem' in policy ? policy : rejectedRecordOf(leakName(path));
@@ -291,11 +285,7 @@ export class MetadataCache {
   }
 
   /** Lists the versions written at or after `since`, newest first. */
-  async written(
-    secrets: readonly SyncedSecret[],
-    since: number,
-    call: Call,
-  ): Promise<ReadSummary & { readonly versions: readonly DatedVersion[] }> {
+  async written(secrets: readonly SyncedSecret[], since: number, call: Call): Promise<VersionReport> {
     const { versions, ...summary } = await this.#versions(secrets, call, { maxAgeMs: 0 });
     return { ...summary, versions: newestFirst(versions.filter(({ at }) => Date.parse(at) >= since)) };
   }
@@ -304,10 +294,7 @@ export class MetadataCache {
    * Lists the most recent versions, newest first. A version from another process that no ExternalSecret has synced yet
    * can be missing until its path is read again.
    */
-  async latest(
-    secrets: readonly SyncedSecret[],
-    call: Call,
-  ): Promise<ReadSummary & { readonly versions: readonly DatedVersion[] }> {
+  async latest(secrets: readonly SyncedSecret[], call: Call): Promise<VersionReport> {
     const { versions, ...summary } = await this.#versions(secrets, call);
     return { ...summary, versions: newestFirst(versions).slice(0, maxLatest) };
   }
@@ -316,7 +303,7 @@ export class MetadataCache {
     secrets: readonly SyncedSecret[],
     call: Call,
     freshness?: Freshness,
-  ): Promise<ReadSummary & { readonly versions: readonly DatedVersion[] }> {
+  ): Promise<VersionReport> {
     const { found, checked, unreadable, why } = await this.#paths.readAll(
       readersByPath(secrets),
       call,

@@ -1,5 +1,6 @@
 /** Finds the reported leaks in a scope that the user may close. */
 
+import { readMetadataIfAny } from '../../../src/changes/reading/reading.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { closeByPerson } from '../../../src/core/evidence.ts';
@@ -150,11 +151,8 @@ async function findInPath(
   keys: LeakScope['keys'],
   { memory, orphaned }: { readonly memory: MountMemory; readonly orphaned: readonly OrphanedPath[] },
 ): Promise<readonly ReportedLeak[]> {
-  const { vault, call, secretSync, fleet, view, records, actor } = mount;
-  const stored = await vault.metadata(path, call).catch((error: unknown) => {
-    if (!isKnownError(error, 'vault-missing')) throw error;
-    return undefined;
-  });
+  const { vault, secretSync, fleet, view, records, actor } = mount;
+  const stored = await readMetadataIfAny(mount, path);
   if (stored === undefined) return [];
   const open = openLeaksIn(memory, path);
   const current = previewHistory(stored, openLeaksPatch(stored, open));

@@ -7,7 +7,7 @@ import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import type { SecretMetadata } from '../../../src/core/ports/vault.ts';
 import { count, quoteIfWord } from '../../../src/core/text.ts';
 import { locationWarnings } from '../../../src/keys/answer/warnings.ts';
-import type { Location } from '../../../src/keys/metadata/locations.ts';
+import { type Location, locationLabels } from '../../../src/keys/metadata/locations.ts';
 import {
   modeOf,
   parseDays,
@@ -42,11 +42,8 @@ export interface Policy {
 }
 
 const locationTitles: Readonly<Record<Location, string>> = {
-  'vault-only': 'stored only in Vault',
-  shared: 'also stored in another system',
-  external: 'issued by a vendor',
+  ...locationLabels,
   'encryption-key': 'an encryption key',
-  'not-secret': 'not a secret',
 };
 
 export function policyTitle(what: string, { location, every, auto }: Policy): string {

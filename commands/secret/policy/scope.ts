@@ -7,6 +7,7 @@ import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { type Card, type CommandReply, formatMarkup, type Text } from '../../../src/core/cards/card.ts';
 import { ChatelaineError, type ErrorCode } from '../../../src/core/errors.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
+import { listSome } from '../../../src/core/ports/doctor.ts';
 import { shownVaultName } from '../../../src/core/ports/fleet.ts';
 import { credentialsPath } from '../../../src/core/ports/vault.ts';
 import type { UnsupportedPath } from '../../../src/core/reasons/unsupported-names.ts';
@@ -225,8 +226,7 @@ export async function tryEach<Item extends ScopePath | ScopeRole>(
 export function failureLines(verb: string, failures: ReadonlyMap<InScope, ChatelaineError>): readonly Text[] {
   return [...Map.groupBy(failures, ([, { code }]) => code).values()].map((group) => {
     const names = [...new Set(group.map(([{ target }]) => target))];
-    const more = names.length > 5 ? ` and ${names.length - 5} more` : '';
-    return formatMarkup(`${verb} ${names.slice(0, 5).join(', ')}${more}: ${group[0]?.[1].problem}.`);
+    return formatMarkup(`${verb} ${listSome(names, 5)}: ${group[0]?.[1].problem}.`);
   });
 }
 

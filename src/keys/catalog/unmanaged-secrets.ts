@@ -1,6 +1,7 @@
 /** Finds the ExternalSecrets that read none of the configured mounts, and says why. */
 
 import { formatObjectName } from '../../core/names/names.ts';
+import { listSome } from '../../core/ports/doctor.ts';
 import type { OtherExternalSecret, SecretSync } from '../../core/ports/secret-sync.ts';
 import { count } from '../../core/text.ts';
 
@@ -13,8 +14,6 @@ const reasons: Readonly<Record<OtherExternalSecret['reason'], string>> = {
   'store-missing': 'the store doesn’t exist',
   'no-store': 'no value comes from a secret store',
 };
-
-const maxNames = 3;
 
 /** `views` must have every mount whose clusters are loaded. Uses only caches. Throws cache-not-ready. */
 export function findUnmanagedSecrets(
@@ -31,8 +30,7 @@ export function findUnmanagedSecrets(
 /** Returns one sentence for each reason. */
 export function describeUnmanaged(secrets: readonly OtherExternalSecret[]): readonly string[] {
   return [...Map.groupBy(secrets, ({ reason }) => reason)].map(([reason, group]) => {
-    const names = group.map(formatObjectName).toSorted().slice(0, maxNames).join(', ');
-    const more = group.length > maxNames ? ` and ${group.length - maxNames} more` : '';
-    return `Chatelaine doesn’t manage ${count(group.length, 'ExternalSecret')} (${names}${more}), because ${reasons[reason]}.`;
+    const names = listSome(group.map(formatObjectName).toSorted());
+    return `Chatelaine doesn’t manage ${count(group.length, 'ExternalSecret')} (${names}), because ${reasons[reason]}.`;
   });
 }

@@ -3,8 +3,8 @@
 import { createHash } from 'node:crypto';
 import type { DatabaseUserName } from '../../core/ports/databases.ts';
 import type { MetadataPatch } from '../../core/ports/vault.ts';
-import type { Dated } from './dates.ts';
 import { entriesPatch, readEntries, readList, type StoredEntries } from './lists.ts';
+import type { Versioned } from './values/records.ts';
 import { readVerifiedVersion, readVersionRecords } from './versions.ts';
 
 /**
@@ -25,9 +25,7 @@ export function databaseUserKey({ kind, namespace, name, user }: DatabaseUserNam
 }
 
 /** The recorded Secret versions, by `databaseUserKey`, of the passwords that the newest version still has. */
-export function readSeenSecrets(
-  metadata: Pick<Dated, 'custom' | 'currentVersion'>,
-): ReadonlyMap<string, string> {
+export function readSeenSecrets(metadata: Versioned): ReadonlyMap<string, string> {
   return withoutVersions(entriesInEffect(metadata));
 }
 
@@ -56,10 +54,7 @@ export function seenSecretsPatch(
 }
 
 /** The bot's write of another key leaves an entry in effect. A verification or someone else's write ends it. */
-function entriesInEffect({
-  custom,
-  currentVersion,
-}: Pick<Dated, 'custom' | 'currentVersion'>): Map<string, string> {
+function entriesInEffect({ custom, currentVersion }: Versioned): Map<string, string> {
   const own = new Set(readVersionRecords({ custom }).map(({ version }) => version));
   const verified = readVerifiedVersion({ custom });
   let base = currentVersion;

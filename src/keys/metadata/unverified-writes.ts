@@ -1,13 +1,12 @@
 /** Works out from a path's metadata which keys the bot has written since the last verified version. */
 
 import { KeyName } from '../../core/names/names.ts';
-import type { SecretMetadata } from '../../core/ports/vault.ts';
 import { readChanges } from './changes.ts';
 import { readRotationTimes } from './dates.ts';
 import { decodedOnce } from './decoded-once.ts';
 import { readDeliveredVersion } from './delivered-keys.ts';
 import { readFirstVersions } from './values/first-versions.ts';
-import { versionsThatWrote } from './values/records.ts';
+import { type Versioned, versionsThatWrote } from './values/records.ts';
 import { readVerifiedVersion, readVersionRecords } from './versions.ts';
 
 export interface UnverifiedWrites {
@@ -18,10 +17,7 @@ export interface UnverifiedWrites {
 }
 
 /** Returns undefined if there are no such writes, or if the metadata doesn't show their keys. */
-export function findUnverifiedWrites({
-  currentVersion,
-  custom,
-}: Pick<SecretMetadata, 'currentVersion' | 'custom'>): UnverifiedWrites | undefined {
+export function findUnverifiedWrites({ currentVersion, custom }: Versioned): UnverifiedWrites | undefined {
   return decodeUnverifiedWrites(custom, currentVersion);
 }
 
@@ -45,9 +41,7 @@ const decodeUnverifiedWrites = decodedOnce((custom, currentVersion: number): Unv
 });
 
 /** The pending keys whose last write by the bot made a workload fail. */
-export function findFailingKeys(
-  metadata: Pick<SecretMetadata, 'currentVersion' | 'custom'>,
-): readonly KeyName[] {
+export function findFailingKeys(metadata: Versioned): readonly KeyName[] {
   const newestFirst = [...readChanges(metadata)].toSorted(([a], [b]) => b - a).map(([, change]) => change);
   return findPendingKeys(metadata).filter(
     (key) =>
@@ -57,9 +51,7 @@ export function findFailingKeys(
 }
 
 /** The keys whose last write by the bot hasn't reached all their holders, even if someone else has written since. */
-export function findPendingKeys(
-  metadata: Pick<SecretMetadata, 'currentVersion' | 'custom'>,
-): readonly KeyName[] {
+export function findPendingKeys(metadata: Versioned): readonly KeyName[] {
   return decodePendingKeys(metadata.custom, metadata.currentVersion);
 }
 

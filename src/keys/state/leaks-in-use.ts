@@ -11,6 +11,7 @@ import { isOutOfUse, isReplacedValue } from './facts.ts';
 import { type KeyWork, stepToReplace } from './open-work.ts';
 import { keyStatesOf, readKeyFacts } from './read.ts';
 import type { PathSetup } from './read-evidence.ts';
+import { isWithinKeys } from './read-replacements.ts';
 
 /**
  * Whether a delivery takes a leaked value out of the pods: one of a key that changes, or one that was replaced before.
@@ -23,18 +24,14 @@ export function replacesLeakInPods(
 ): boolean {
   return reportedKeys(metadata).some((key) => {
     const facts = readKeyFacts(setup, metadata, key);
-    const changes = isAmong(keys, key);
+    const changes = isWithinKeys(keys, key);
     return facts.values.some(
       (each) => each.leaked !== undefined && !isOutOfUse(facts, each) && (changes || isReplacedValue(each)),
     );
   });
 }
 
-function isAmong(keys: readonly KeyName[] | undefined, key: KeyName): boolean {
-  return keys?.some((each) => key === each || key.startsWith(`${each}.`)) ?? true;
-}
-
-function findUndismissedLeaks(setup: PathSetup, metadata: Dated): readonly KeyWork[] {
+export function findUndismissedLeaks(setup: PathSetup, metadata: Dated): readonly KeyWork[] {
   return keyStatesOf(setup, metadata)
     .flatMap(({ leaks }) => leaks)
     .filter((leak) => findDismissal(metadata, 'leaked', leak) === undefined);
@@ -46,7 +43,7 @@ export function hasOpenLeak(
   metadata: Dated,
   keys: readonly KeyName[] | undefined,
 ): boolean {
-  return findUndismissedLeaks(setup, metadata).some(({ key }) => isAmong(keys, key));
+  return findUndismissedLeaks(setup, metadata).some(({ key }) => isWithinKeys(keys, key));
 }
 
 /** The open leaks whose value is still the newest one in Vault. */

@@ -51,17 +51,19 @@ function originOf(
 ): Pick<Replacement, 'by' | 'isGenerated'> {
   if (change?.restores !== undefined) return { by: 'restore', isGenerated: false };
   // A write whose response was lost may have changed any key, but the bot only generated those that it names.
-  const isNamed = change === undefined || change.keys.length < change.keyCount || isAmong(change.keys, key);
+  const isNamed =
+    change === undefined || change.keys.length < change.keyCount || isWithinKeys(change.keys, key);
   const isOwn = isNamed && !hasOutsideWrites(metadata, version - 1, version);
   return { by: isOwn ? 'bot' : 'someone', isGenerated: isNamed && change?.action === 'rotate' };
 }
 
-function isAmong(names: readonly string[], key: KeyName): boolean {
-  return names.some((each) => key === each || key.startsWith(`${each}.`));
+/** Also true for a key inside one of them. Without `names`, any key counts. */
+export function isWithinKeys(names: readonly string[] | undefined, key: KeyName): boolean {
+  return names?.some((each) => key === each || key.startsWith(`${each}.`)) ?? true;
 }
 
 function isUnusedIn(change: VersionChange | undefined, key: KeyName): boolean {
-  return change !== undefined && (change.unused === 'all' || isAmong(change.unused ?? [], key));
+  return change !== undefined && (change.unused === 'all' || isWithinKeys(change.unused ?? [], key));
 }
 
 /** Lists the keys whose current values were delivered while nothing used them. */

@@ -145,9 +145,8 @@ async function assertPossible(
     );
   }
   if (terms.maxMs !== undefined && parseDuration(length) > terms.maxMs) {
-    const most = `${Math.floor(terms.maxMs / 60_000)}m`.replace(/^(\d+)m$/, (minutes, amount: string) =>
-      Number(amount) % 60 === 0 ? `${Number(amount) / 60}h` : minutes,
-    );
+    const minutes = Math.floor(terms.maxMs / 60_000);
+    const most = minutes % 60 === 0 ? `${minutes / 60}h` : `${minutes}m`;
     throw refusal(
       `Vault allows access to this role for at most ${describeLength(most)}`,
       `Try again with \`--for ${most}\`.`,

@@ -63,30 +63,26 @@ export function checklistOf(questions: readonly Question[], gaps: readonly Text[
 export const everything = '**';
 
 export function overviewCard(target: string, keys: readonly KeyOverview[], gaps: readonly Text[]): Card {
-  const open = keys.filter(({ location }) => location === undefined);
+  const { open = [], classified = [] } = Object.groupBy(keys, ({ location }) =>
+    location === undefined ? 'open' : 'classified',
+  );
   const [first] = open;
-  const common = { title: summarise(keys) };
+  const title = summarise(keys);
   // A table would cut off the keys' names on a phone.
-  const lists = [
-    ...listOf('Needs an answer:', open),
-    ...listOf(
-      'Classified:',
-      keys.filter(({ location }) => location !== undefined),
-    ),
-  ];
+  const lists = [...listOf('Needs an answer:', open), ...listOf('Classified:', classified)];
   const evidence = keys.slice(0, maxExplained).map(evidenceLine);
   const pointer =
     'The bot judges by names and images. To find the checks and issuers, with their addresses, run `chatelaine init`.';
   if (first === undefined)
     return {
-      ...common,
+      title,
       state: 'warning',
       lines: [`Found no keys to classify${inScope(target)}.`, ...gaps, formatMarkup(pointer), ...lists],
       details: evidence,
       actions: nextActions(target, 0),
     };
   return {
-    ...common,
+    title,
     state: 'info',
     lines: [
       `${count(open.length, 'key')}${inScope(target)} ${plural(open.length, 'isn’t', 'aren’t')} classified. An answer with a question mark is a suggestion, and hasn’t been saved.`,

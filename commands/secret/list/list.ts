@@ -164,19 +164,8 @@ function setUpActions(shown: readonly Entry[]): readonly Action[] {
     ({ secret, keys }) =>
       secret.namespace === namespace && keys.some((key) => key.location === undefined && !('role' in key)),
   );
-  return hasQuestions
-    ? [
-        {
-          label: `Classify ${namespace}`,
-          command: botCommand('secret classify', { target: namespace }),
-          opensForm: true,
-        },
-      ]
-    : [
-        {
-          label: `Schedule ${namespace}`,
-          command: botCommand('secret policy', { target: `${namespace}/*`, every: '90d' }),
-          opensForm: true,
-        },
-      ];
+  const [verb, command] = hasQuestions
+    ? ['Classify', botCommand('secret classify', { target: namespace })]
+    : ['Schedule', botCommand('secret policy', { target: `${namespace}/*`, every: '90d' })];
+  return [{ label: `${verb} ${namespace}`, command, opensForm: true }];
 }

@@ -54,6 +54,10 @@ function isAboutMounts({ rereads, auto }: Flags): boolean {
   return rereads !== undefined && auto !== true;
 }
 
+function report(context: z.RefinementCtx, key: string, message: string): void {
+  context.addIssue({ code: 'custom', path: [key], message });
+}
+
 const args = z
   .object({
     target: secretTargets(),
@@ -128,18 +132,15 @@ const args = z
   })
   .superRefine((values, context) => {
     if (!isAboutOwnValue(values)) return;
-    const report = (key: string, message: string): void =>
-      context.addIssue({ code: 'custom', path: [key], message });
     const { target, ownValue, workload, variable, properties: _keys, path: _path, ...others } = values;
     for (const [key, value] of Object.entries({ ownValue, workload, variable }))
-      if (value === undefined) report(key, 'is missing');
-    for (const key of Object.keys(planSettings(others))) report(key, 'can’t be used with --own-value');
-    if (isBatchTarget(target)) report('ownValue', 'can’t be used with several secrets');
+      if (value === undefined) report(context, key, 'is missing');
+    for (const key of Object.keys(planSettings(others)))
+      report(context, key, 'can’t be used with --own-value');
+    if (isBatchTarget(target)) report(context, 'ownValue', 'can’t be used with several secrets');
   })
   .superRefine((values, context) => {
     if (!isAboutMounts(values)) return;
-    const report = (key: string, message: string): void =>
-      context.addIssue({ code: 'custom', path: [key], message });
     const {
       target,
       rereads: _rereads,
@@ -149,21 +150,20 @@ const args = z
       ...others
     } = values;
     for (const key of Object.keys(planSettings(others)))
-      if (!(key in planFlags)) report(key, 'can’t be used with --rereads');
-    if (isBatchTarget(target)) report('rereads', 'can’t be used with several secrets');
+      if (!(key in planFlags)) report(context, key, 'can’t be used with --rereads');
+    if (isBatchTarget(target)) report(context, 'rereads', 'can’t be used with several secrets');
   })
   .superRefine((values, context) => {
     if (isAboutOwnValue(values) || isAboutMounts(values)) return;
     const { target, location, every, properties, expires, renewUrl, independent, path } = values;
-    const report = (key: string, message: string): void =>
-      context.addIssue({ code: 'custom', path: [key], message });
     const named = properties.length > 0;
     const ofKeys = Object.keys(planSettings({ location, expires, renewUrl, independent }));
-    if (ofKeys.length === 0 && every === undefined) report(named ? 'location' : 'every', 'is missing');
+    if (ofKeys.length === 0 && every === undefined)
+      report(context, named ? 'location' : 'every', 'is missing');
     if (isBatchTarget(target)) {
       for (const key of [...ofKeys, ...Object.keys(planSettings({ path, properties: properties[0] }))])
-        report(key, 'can’t be used with several secrets');
-    } else if (ofKeys.length > 0 && !named) report('properties', 'are missing');
+        report(context, key, 'can’t be used with several secrets');
+    } else if (ofKeys.length > 0 && !named) report(context, 'properties', 'are missing');
   });
 
 declare module '../../../src/core/cards/bot-command.ts' {

@@ -130,8 +130,12 @@ function similarLines(
 function provideAction({ name, target }: Secret, { missing }: PathStatus): Action {
   const provide = isFailingSecret(target) ? undefined : 'ask';
   return mayLackValues(target)
-    ? { label: 'Provide the values', command: botCommand('secret new', { target: name, provide }) }
+    ? firstValuesAction(name, provide)
     : enterValueAction({ target: name, properties: missing });
+}
+
+function firstValuesAction(target: string, provide: string | undefined): Action {
+  return { label: 'Provide the values', command: botCommand('secret new', { target, provide }) };
 }
 
 function provideActions(secret: Secret, paths: readonly PathStatus[], unmet: Inventory): readonly Action[] {
@@ -139,12 +143,7 @@ function provideActions(secret: Secret, paths: readonly PathStatus[], unmet: Inv
     unmet.some((each) => causeOf(each) === 'not-in-vault') &&
     !paths.some(({ lost, needsOldValue }) => lost ?? needsOldValue)
   )
-    return [
-      {
-        label: 'Provide the values',
-        command: botCommand('secret new', { target: secret.name, provide: 'ask' }),
-      },
-    ];
+    return [firstValuesAction(secret.name, 'ask')];
   const isEmpty = ({ facts, lost }: PathStatus): boolean =>
     facts.errorCode === 'vault-missing' && (lost === undefined || secret.target.skipsMissing === true);
   const { templateInputs = [] } = secret.target;

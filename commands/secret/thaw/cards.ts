@@ -1,6 +1,6 @@
 /** The cards of `secret thaw`. */
 
-import { type Card, formatMarkup } from '../../../src/core/cards/card.ts';
+import { type Action, type Card, formatMarkup } from '../../../src/core/cards/card.ts';
 import { quoted } from '../../../src/core/cards/message.ts';
 import { describeDuration } from '../../../src/core/time.ts';
 import {
@@ -62,11 +62,12 @@ export function noFreezeCard(context: CommandContext, scope: FreezeScope, all: r
     state: 'failure',
     title: `Couldn’t find a freeze on ${describePlace(scope)}`,
     lines: all.length === 0 ? ['Nothing is frozen.'] : lines,
-    actions: others.map((each) => ({
-      label: `Thaw ${describePlace(each.scope)}`,
-      command: thawCommand(each.scope),
-    })),
+    actions: others.map(thawAction),
   };
+}
+
+function thawAction({ scope }: Freeze): Action {
+  return { label: `Thaw ${describePlace(scope)}`, command: thawCommand(scope) };
 }
 
 export function thawedCard(context: CommandContext, { freeze, at }: Thawed, frozen: FreezeStatus): Card {
@@ -85,13 +86,7 @@ export function thawedCard(context: CommandContext, { freeze, at }: Thawed, froz
       ...hiddenLines,
       ...(overlapping === undefined ? ['If the freeze stopped one of your commands, run it again.'] : []),
     ],
-    ...(overlapping === undefined
-      ? {}
-      : {
-          actions: [
-            { label: `Thaw ${describePlace(overlapping.scope)}`, command: thawCommand(overlapping.scope) },
-          ],
-        }),
+    ...(overlapping && { actions: [thawAction(overlapping)] }),
     details: [
       [
         `The freeze lasted ${lasted}. It was created by `,

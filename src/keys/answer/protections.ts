@@ -3,7 +3,7 @@
 import { hasOnePassword } from '../../core/ports/issuers.ts';
 import { findForKey } from '../../core/products/key-format.ts';
 import type { ValueOrigin } from '../../core/products/replacement.ts';
-import { locations, type StoredLocation } from '../metadata/locations.ts';
+import { locations } from '../metadata/locations.ts';
 import type { Refusal } from '../refusals/refusal.ts';
 import { mayProtectData } from '../selection/recognise.ts';
 import { isAppliedToDatabase, type KnownFacts, locationOf } from './facts.ts';
@@ -41,13 +41,17 @@ const protections = {
     withIssuer: true,
     find: (facts) => facts.structure?.code === 'value-in-tls-secret' && needsStructure(facts),
   },
+  // These recorded locations rule out a generated value, whatever the cluster shows.
   marked: {
     stops: 'everything',
     withIssuer: true,
     find({ target, key, recorded, issuer }) {
-      const refusal = checkNotMarked({ target, key }, recorded);
-      if (refusal === undefined) return undefined;
-      if (recorded === 'unreadable') return { how: 'ask', reason: { kind: 'unreadable' }, refusal };
+      if (recorded === 'unreadable') {
+        const refusal = { code: 'location-unreadable', target, key, valid: locations } as const;
+        return { how: 'ask', reason: { kind: 'unreadable' }, refusal };
+      }
+      if (recorded !== 'encryption-key' && recorded !== 'not-secret') return undefined;
+      const refusal = { code: recorded, target, key };
       if (recorded === 'encryption-key') return { how: 'keep', reason: { kind: 'recorded' }, refusal };
       // The ID of an issuer's credential isn't secret, but changes with it.
       return issuer === undefined && { how: 'setting', reason: { kind: 'recorded' }, refusal };
@@ -164,10 +168,8 @@ const protections = {
     find: ({ target, key, mayBeUnwatched, isNew }) =>
       mayBeUnwatched === true &&
       isNew !== true && {
-        how: 'ask',
-        reason: { kind: 'superuser-label' },
+        ...withCaution('ask', 'superuser-label'),
         refusal: { code: 'superuser-unwatched', target, key, isUnconfirmed: true },
-        caution: { kind: 'superuser-label' },
       },
   },
   // The chart is only inferred, so a saved schedule keeps running.
@@ -188,10 +190,8 @@ const protections = {
       isPrivateKey === true &&
       isGenerated !== true &&
       isNew !== true && {
-        how: 'enter',
-        reason: { kind: 'private-key' },
+        ...withCaution('enter', 'private-key'),
         refusal: { code: 'private-key', target, key },
-        caution: { kind: 'private-key' },
       },
   },
   // It needs no caution, because the delivery reports such a key as unverified.
@@ -211,11 +211,8 @@ const protections = {
     find: (facts) =>
       facts.isNew !== true &&
       facts.confirmed !== 'any-value' &&
-      isBesideItsHash(facts) && {
-        how: 'enter',
-        reason: { kind: 'beside-hash' },
-        caution: { kind: 'beside-hash' },
-      },
+      isBesideItsHash(facts) &&
+      withCaution('enter', 'beside-hash'),
   },
   // A login shows whether the new value works, and the delivery already reports a known admin password as unverified.
   table: {
@@ -232,18 +229,14 @@ const protections = {
       identity?.kind === 'file' &&
       !(identity.isGuess ?? false) &&
       !(isNew === true || isGenerated === true) &&
-      confirmed !== 'any-value' && { how: 'ask', reason: { kind: 'file' }, caution: { kind: 'file' } },
+      confirmed !== 'any-value' &&
+      withCaution('ask', 'file'),
   },
   // The schedule has its own rule: an undo pauses it, until a person resumes it.
   'broke-app': {
     stops: 'nothing',
     find: ({ lastRotationBrokeApp, hasFormat }) =>
-      lastRotationBrokeApp === true &&
-      hasFormat !== true && {
-        how: 'ask',
-        reason: { kind: 'broke-app' },
-        caution: { kind: 'broke-app' },
-      },
+      lastRotationBrokeApp === true && hasFormat !== true && withCaution('ask', 'broke-app'),
   },
 } as const satisfies Record<string, Protection>;
 
@@ -309,17 +302,6 @@ export function originOf(facts: KnownFacts): ValueOrigin | undefined {
   return { issuer: issuer.name, ...(url === undefined ? issuer.tokens : { url }) };
 }
 
-/** Refuses a key whose recorded location rules out a generated value, whatever the cluster shows. */
-function checkNotMarked(
-  { target, key }: Pick<KnownFacts, 'target' | 'key'>,
-  location: StoredLocation | undefined,
-): Refusal | undefined {
-  if (location === 'encryption-key' || location === 'not-secret') return { code: location, target, key };
-  return location === 'unreadable'
-    ? { code: 'location-unreadable', target, key, valid: locations }
-    : undefined;
-}
-
 /**
  * `vault-only` doesn't close the question, because people truthfully say that of an encryption key. A third party's key
  * is refused by another row, with more helpful advice.
@@ -352,6 +334,10 @@ function objectByTable({ identity, isAdminPassword }: KnownFacts): Finding | und
   if (kind !== 'issued' && kind !== 'first-start') return undefined;
   const reason = { kind, app: product.name };
   return { how: 'ask', reason, ...(!(kind === 'first-start' && isAdminPassword) && { caution: reason }) };
+}
+
+function withCaution(how: How, kind: KeyCaution['kind']): Finding {
+  return { how, reason: { kind }, caution: { kind } };
 }
 
 function suspectData(facts: KnownFacts): Finding {

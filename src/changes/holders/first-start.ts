@@ -1,9 +1,8 @@
 /** Recognises the admin passwords that an app may ignore after its first start. */
 
-import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { VaultPath } from '../../core/names/names.ts';
 import type { SecretMetadata } from '../../core/ports/vault.ts';
 import type { Ports } from '../../engine/operation.ts';
-import type { StoredEntries } from '../../keys/metadata/lists.ts';
 import { isFullyConfirmed, readLocations } from '../../keys/metadata/locations.ts';
 import { findUnverifiedWrites } from '../../keys/metadata/unverified-writes.ts';
 import { managedKeysAt } from '../../keys/selection/issuer-entries.ts';
@@ -12,15 +11,9 @@ import { findFirstStartKeys } from '../../keys/selection/names-in-use.ts';
 import { unconfirmedKeys } from '../../keys/state/assess.ts';
 import { keyStatesOf, setupOf } from '../../keys/state/read.ts';
 import { type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
+import type { ReplacedKeys } from './hashes.ts';
 
 type Context = Pick<Ports, 'secretSync' | 'workloads' | 'worker'>;
-
-interface Change {
-  readonly target: string;
-  readonly path: VaultPath;
-  readonly keys: readonly KeyName[];
-  readonly metadata: StoredEntries;
-}
 
 /**
  * Lists the apps that may have kept their old password although their pods run. `keys` have been replaced. A person who
@@ -29,7 +22,7 @@ interface Change {
  */
 export function findFirstStartHolders(
   context: Context,
-  { target, path, keys, metadata }: Change,
+  { target, path, keys, metadata }: ReplacedKeys,
 ): readonly OtherHolder[] {
   const covered = [...loginChecksAt(context, path).map(({ key }) => key), ...managedKeysAt(context, path)];
   const locations = readLocations(metadata, keys);

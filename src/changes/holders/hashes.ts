@@ -18,7 +18,7 @@ export function findHashKeys(
   return findNamesInUse(ports, path, keys).flatMap(({ key, isHash }) => (isHash ? key : []));
 }
 
-interface Rotation {
+export interface ReplacedKeys {
   readonly target: string;
   readonly path: VaultPath;
   /** The keys whose values are replaced. */
@@ -29,7 +29,7 @@ interface Rotation {
 /** Leaves out the keys for which someone has confirmed that any value will do. */
 export function findUnconfirmedHashes(
   ports: Pick<Ports, 'secretSync' | 'workloads'>,
-  { path, keys, metadata }: Omit<Rotation, 'target'>,
+  { path, keys, metadata }: Omit<ReplacedKeys, 'target'>,
 ): readonly KeyName[] {
   return findHashKeys(ports, path, keys).filter((key) => !isFullyConfirmed(metadata, key));
 }
@@ -37,7 +37,7 @@ export function findUnconfirmedHashes(
 /** The app stays ready although nobody can log in, so its pods can't verify such a key. */
 export function findReplacedHashes(
   ports: Pick<Ports, 'secretSync' | 'workloads'>,
-  { target, path, keys, metadata }: Rotation,
+  { target, path, keys, metadata }: ReplacedKeys,
 ): readonly OtherHolder[] {
   return findUnconfirmedHashes(ports, { path, keys, metadata }).map((key) =>
     unverifiableHolder({ kind: '', name: key, reason: { code: 'password-hash', target, path, key } }),

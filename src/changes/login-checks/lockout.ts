@@ -35,12 +35,7 @@ export function recentRefusals({ type }: LoginCheck, { refusals }: KeyState, now
 /** The refused logins that count towards a lockout after a test. */
 export function refusalsAfter(
   { type }: LoginCheck,
-  {
-    answer,
-    old,
-    refusals = 0,
-    earlierRefusals = 0,
-  }: Pick<LoginCheckProgress, 'answer' | 'old' | 'refusals' | 'earlierRefusals'>,
+  { answer, old, refusals = 0, earlierRefusals = 0 }: LoginCheckProgress,
 ): number {
   const isReset = lockoutOf(type)?.resetsOnSuccess && (answer === 'accepted' || old === 'accepted');
   return isReset ? Math.min(1, refusals) : earlierRefusals + refusals;

@@ -12,7 +12,7 @@ import type { KeyChoice } from '../../keys/selection/nested.ts';
 import { changeOfDelivery } from '../delivery/change.ts';
 import { deliveryFacts, writeStates } from '../delivery/facts.ts';
 import { touchedByWrite } from '../delivery/reach.ts';
-import { type DeliveryState, deliveryFields } from '../delivery/state.ts';
+import { deliveryFields } from '../delivery/state.ts';
 import { gatedProgress, WriteProgress } from './write-step.ts';
 
 const DroppedVersion = z.strictObject({
@@ -30,31 +30,13 @@ export function describeDroppedVersion({ key, version, protectsData }: DroppedVe
 }
 
 /** The state of an operation that writes a version and delivers it, for its steps and its card. */
-export interface VersionState extends DeliveryState, Pick<ValueWrite, 'issued' | 'expiries'> {
-  readonly target: string;
-  readonly mount: string;
-  readonly path: VaultPath;
+export interface VersionState
+  extends Readonly<z.infer<z.ZodObject<typeof versionFields>>>,
+    Pick<ValueWrite, 'issued' | 'expiries'> {
   readonly properties: readonly KeyChoice[];
-  readonly reason?: string | undefined;
-  readonly before: number;
   /** For a rollback, the version that is copied. */
   readonly restores?: number | undefined;
   readonly passwordChange?: 'none' | 'unknown' | undefined;
-  readonly write: WriteProgress;
-  readonly lastProvenVersion?: number | undefined;
-  readonly hasNoEarlierWrite?: true | undefined;
-  readonly hasNoDefaultUndo?: true | undefined;
-  readonly undoRestoresLeak?: true | undefined;
-  readonly skipsRestart?: true | undefined;
-  readonly destroysPrevious?: boolean | undefined;
-  readonly dropsWorking?: DroppedVersion | undefined;
-  readonly confirms?: KeyName[] | undefined;
-  readonly unusedKeys?: KeyName[] | undefined;
-  readonly created?: KeyName[] | undefined;
-  readonly createsNoKey?: true | undefined;
-  readonly recorded?: boolean | undefined;
-  readonly unrecorded?: string | undefined;
-  readonly untracked?: 'writer-unknown' | 'metadata-full' | undefined;
   /** Set if a person writes the version with this command. */
   readonly command?: string | undefined;
   /** Set if nothing shows that the person's version replaces a leaked value. */

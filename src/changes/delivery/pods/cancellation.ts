@@ -3,20 +3,19 @@
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 
+type Context = Pick<StepContext<unknown>, 'isCancelled' | 'clock' | 'call'>;
+
 const intervalMs = 1_000;
 
 /** All the workloads of a delivery share one, so their number doesn't add requests. */
 export class WaitCancellation {
-  readonly #context: Pick<StepContext<unknown>, 'isCancelled' | 'clock' | 'call'>;
+  readonly #context: Context;
   readonly #subject: string | undefined;
   #nextCheckAt: number;
   #wasSeen = false;
 
   /** A wait without a `subject` can't be cancelled. */
-  constructor(
-    context: Pick<StepContext<unknown>, 'isCancelled' | 'clock' | 'call'>,
-    subject: string | undefined,
-  ) {
+  constructor(context: Context, subject: string | undefined) {
     this.#context = context;
     this.#subject = subject;
     this.#nextCheckAt = context.clock.monotonic() + intervalMs;

@@ -5,12 +5,10 @@ import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import type { PasswordOutcome } from '../../../core/ports/databases.ts';
 import { withClause } from '../../../core/reasons/reason.ts';
 import type { StepContext } from '../../../engine/operation.ts';
-import { DatabaseUserProgress, isUnfinished } from '../state.ts';
+import { DatabaseUserProgress, type DeliveryState, isUnfinished } from '../state.ts';
 
-interface DatabasesState {
-  readonly databaseUsers: DatabaseUserProgress[];
-  readonly syncMs: number;
-}
+type DatabasesState = Pick<DeliveryState, 'databaseUsers' | 'syncMs'>;
+type PasswordProgress = Pick<DatabaseUserProgress, 'state' | 'reason' | 'why'>;
 
 export const noSecretSeen = 'none';
 
@@ -80,7 +78,7 @@ const alreadySetTimeoutMs = 5_000;
 async function awaitPassword(
   context: StepContext<DatabasesState>,
   user: DatabaseUserProgress,
-): Promise<Pick<DatabaseUserProgress, 'state' | 'reason' | 'why'>> {
+): Promise<PasswordProgress> {
   const { databases, state } = context;
   const before = user.before === noSecretSeen ? undefined : user.before;
   if (user.mayBeSet === true) {
@@ -94,13 +92,11 @@ async function awaitPassword(
   return progressOf(outcome);
 }
 
-function progressOf(outcome: PasswordOutcome): Pick<DatabaseUserProgress, 'state' | 'reason' | 'why'> {
+function progressOf(outcome: PasswordOutcome): PasswordProgress {
   return { state: outcome.state, ...('reason' in outcome && withClause(outcome.reason)) };
 }
 
-function possiblyAlreadySet({
-  operator,
-}: DatabaseUserProgress): Pick<DatabaseUserProgress, 'state' | 'reason' | 'why'> {
+function possiblyAlreadySet({ operator }: DatabaseUserProgress): PasswordProgress {
   return {
     state: 'unverifiable',
     ...withClause({ code: 'password-may-be-set', operator }),

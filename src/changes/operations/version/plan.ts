@@ -128,11 +128,7 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
   ]);
   const isRestore = request.isRestore === true;
   const facts = { path, keys, existing, tree, metadata, databases, unchecked, issuers };
-  const unverifiable = isRestore
-    ? findUnverifiableAfterRestore(context, request, metadata)
-    : await findUnverifiableHolders(context, { target, action }, facts);
-  const destroysPrevious = keepsOneVersion(metadata, mountLimit);
-  const source = {
+  const source: KvWrite = {
     type: 'kv',
     action,
     isRestore,
@@ -141,7 +137,11 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
     attendance,
     isLeak,
     ...facts,
-  } as const;
+  };
+  const unverifiable = isRestore
+    ? findUnverifiableAfterRestore(context, request, metadata)
+    : await findUnverifiableHolders(context, target, source);
+  const destroysPrevious = keepsOneVersion(metadata, mountLimit);
   const delivery = await planChange(context, {
     target,
     source,
@@ -149,7 +149,7 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
     deniedRestarts,
     request: {
       ...rules,
-      isPassword: isCheckedElsewhere(facts),
+      isPassword: isCheckedElsewhere(source),
       locksOutOldPods: issuers?.some(hasOnePassword),
       isAccepted: issuers !== undefined && issuers.length > 0,
       activity,
@@ -166,7 +166,7 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
     ...(restores !== undefined && {
       databaseUsers: withRestoredBaselines(context, delivery.databaseUsers, { path, metadata, restores }),
     }),
-    ...planLoginChecks(context, { ...facts, action, isRestore, destroysPrevious }),
+    ...planLoginChecks(context, { ...source, destroysPrevious }),
     destroysPrevious: destroysPrevious || undefined,
     ...(!isRestore && {
       dropsWorking: await findDroppedVersion(context, { path, metadata, mountLimit, count: 1 }),
@@ -281,14 +281,7 @@ function keepsOneVersion(metadata: PathMetadata, mountLimit: number | undefined)
 async function findDependents(
   context: PlanContext,
   target: string,
-  {
-    path,
-    keys,
-    existing,
-    metadata,
-    databases,
-    issuers = [],
-  }: Pick<KvWrite, 'path' | 'keys' | 'existing' | 'metadata' | 'databases' | 'issuers'>,
+  { path, keys, existing, metadata, databases, issuers = [] }: KvWrite,
 ): Promise<readonly OtherHolder[]> {
   const isPassword =
     issuers.some(hasOnePassword) || keys.some((key) => passwordKeys(databases).includes(key));
@@ -314,12 +307,7 @@ function keysToChooseFrom(
 }
 
 /** Whether a database or an API has a copy of one of these values, and so accepts only one version of it. */
-function isCheckedElsewhere({
-  keys,
-  databases,
-  metadata,
-  issuers,
-}: Pick<KvWrite, 'keys' | 'databases' | 'metadata' | 'issuers'>): boolean {
+function isCheckedElsewhere({ keys, databases, metadata, issuers }: KvWrite): boolean {
   if (issuers?.some(hasOnePassword)) return true;
   const locations = readLocations(metadata, keys);
   return keys.some((key) => passwordKeys(databases).includes(key) || locations.get(key) === 'shared');
@@ -372,14 +360,14 @@ export async function assertCanAdd(
 /** Finds what may keep the old value, or be unable to use the new one, whatever the pods show. */
 async function findUnverifiableHolders(
   context: PlanContext,
-  { target, action }: { readonly target: string; readonly action: VersionRequest['action'] },
-  facts: Parameters<typeof findDependents>[2] & { readonly existing: readonly KeyName[] },
+  target: string,
+  write: KvWrite,
 ): Promise<readonly OtherHolder[]> {
-  const { path, keys, existing, metadata } = facts;
+  const { action, path, keys, existing, metadata } = write;
   const replaced = { target, path, keys: keys.filter((key) => existing.includes(key)), metadata };
   return [
-    ...(await findDependents(context, target, facts)),
-    ...findAmbiguousPaths(context, facts),
+    ...(await findDependents(context, target, write)),
+    ...findAmbiguousPaths(context, write),
     ...findFirstStartHolders(context, replaced),
     ...(action === 'rotate' ? findReplacedHashes(context, replaced) : []),
   ];

@@ -16,10 +16,12 @@ import {
   type ReaderProgress,
 } from '../state.ts';
 
-const readerStates: Record<ReaderProgress['state'], StepState> = {
+const stepStates: Record<(ReaderProgress | DatabaseUserProgress | ConsumerProgress)['state'], StepState> = {
   waiting: 'waiting',
   working: 'working',
   live: 'done',
+  set: 'done',
+  ready: 'done',
   unverifiable: 'unverifiable',
   failed: 'failed',
   late: 'failed',
@@ -30,7 +32,7 @@ const readerStates: Record<ReaderProgress['state'], StepState> = {
 /** Returns one step per ExternalSecret. `version` describes the value that it should get, such as `v8`. */
 export function readerSteps(readers: readonly ReaderProgress[], version: string): readonly Step[] {
   return readers.map((reader) => ({
-    state: readerStates[reader.state],
+    state: stepStates[reader.state],
     text: readerText(reader, version),
     tookMs: reader.tookMs,
   }));
@@ -55,20 +57,9 @@ function readerText(reader: ReaderProgress, version: string): string {
   }
 }
 
-const databaseStates: Record<DatabaseUserProgress['state'], StepState> = {
-  waiting: 'waiting',
-  working: 'working',
-  set: 'done',
-  unverifiable: 'unverifiable',
-  failed: 'failed',
-  late: 'failed',
-  gone: 'failed',
-  skipped: 'skipped',
-};
-
 export function databaseSteps(users: readonly DatabaseUserProgress[]): readonly Step[] {
   return users.map((each) => ({
-    state: databaseStates[each.state],
+    state: stepStates[each.state],
     text: databaseText(each),
     tookMs: each.tookMs,
   }));
@@ -89,19 +80,9 @@ function databaseText({ state, user, server, operator, why = '' }: DatabaseUserP
   }
 }
 
-const consumerStates: Record<ConsumerProgress['state'], StepState> = {
-  waiting: 'waiting',
-  working: 'working',
-  ready: 'done',
-  failed: 'failed',
-  late: 'failed',
-  gone: 'failed',
-  skipped: 'skipped',
-};
-
 export function consumerSteps(consumers: readonly ConsumerProgress[]): readonly Step[] {
   return consumers.map((consumer) => ({
-    state: consumerStates[consumer.state],
+    state: stepStates[consumer.state],
     text: reconcileText(consumer) ?? firstStartText(consumer) ?? consumerText(consumer),
     tookMs: consumer.tookMs,
   }));

@@ -2,15 +2,14 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { fallBackTo } from '../../core/async/interruption.ts';
-import { isKnownError } from '../../core/errors.ts';
-import { formatObjectName, type KeyName, type VaultPath } from '../../core/names/names.ts';
+import { formatObjectName } from '../../core/names/names.ts';
 import type { SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
 import { listKeys } from '../../core/text.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import { includesKey } from '../../keys/selection/missing.ts';
-import { findLeaves, readKeyTree } from '../../keys/selection/nested.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { isUnfinished } from '../delivery/state.ts';
+import { readKeysIfAny } from '../lost/find.ts';
 import type { PlannedChange, VaultChange } from './change.ts';
 
 /** Makes no request unless an ExternalSecret is failing. */
@@ -78,7 +77,7 @@ async function describeMissingEntry(reader: SyncedSecret, context: PlanContext):
     const reads = reader.reads.filter((each) => each.path === path && each.how !== 'find' && !each.version);
     if (reads.length === 0 || !permissions.allows(actor, 'read', { namespace: reader.namespace, path }))
       continue;
-    const existing = await readKeys(path, context);
+    const existing = await readKeysIfAny(context, path);
     if (existing === undefined) return `it reads ${vault.mount}/${path}, which is missing in Vault`;
     const missing = reads
       .flatMap(({ property }) => property ?? [])
@@ -86,16 +85,4 @@ async function describeMissingEntry(reader: SyncedSecret, context: PlanContext):
     if (missing.length > 0) return `${vault.mount}/${path} has no value for ${listKeys(missing)}`;
   }
   return undefined;
-}
-
-async function readKeys(
-  path: VaultPath,
-  { vault, call }: PlanContext,
-): Promise<readonly KeyName[] | undefined> {
-  try {
-    return findLeaves(await readKeyTree(vault, path, call)).names;
-  } catch (error) {
-    if (!isKnownError(error, 'vault-missing', 'vault-deleted')) throw error;
-    return undefined;
-  }
 }

@@ -1,12 +1,12 @@
 /** Tells whose the versions are that have appeared at a path since a command was shown. */
 
-import { isKnownError } from '../../core/errors.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { readReceipt, receiptCovers } from '../../keys/metadata/receipts.ts';
 import { readVersionRecords } from '../../keys/metadata/versions.ts';
 import { existingKeys } from '../../keys/selection/existing.ts';
 import { findLeaves } from '../../keys/selection/nested.ts';
+import { readMetadataIfAny } from '../holders/read-path.ts';
 
 type Context = Pick<StepContext<never>, 'vault' | 'within' | 'id'>;
 
@@ -33,10 +33,7 @@ export async function findNewVersion(
   context: Context,
   { path, before, keys, request = context.id }: AwaitedWrite,
 ): Promise<NewVersion> {
-  const metadata = await context.vault.metadata(path, context.within(10_000)).catch((error: unknown) => {
-    if (!isKnownError(error, 'vault-missing')) throw error;
-    return undefined;
-  });
+  const metadata = await readMetadataIfAny(context.vault, path, context.within(10_000));
   if (metadata === undefined || metadata.currentVersion <= before)
     return { path, version: before, newest: before, owner: 'none' };
   const version = metadata.currentVersion;

@@ -1,7 +1,6 @@
 /** Determines which of the two database users of a user pair the apps use. */
 
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
-import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret, UserPair, UserPairSide } from '../../core/ports/secret-sync.ts';
 import { credentialsPath, type StaticRole } from '../../core/ports/vault.ts';
@@ -17,6 +16,7 @@ import type { Refusal } from '../../keys/refusals/refusal.ts';
 import { RefusalError } from '../../keys/refusals/refusal-error.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { type RecordContext, vaultTimeoutMs } from '../write/record-user-pair.ts';
+import { readMetadataIfAny } from './read-path.ts';
 
 /*
  * A user pair alternates between two users of one database, so that a new password works before the old one is
@@ -66,10 +66,7 @@ async function readSetting(
   path: VaultPath,
 ): Promise<ActiveUser | undefined> {
   if (one === undefined || other === undefined) return undefined;
-  const metadata = await vault.metadata(path, call).catch((error: unknown) => {
-    if (isKnownError(error, 'vault-missing')) return noEntries;
-    throw error;
-  });
+  const metadata = (await readMetadataIfAny(vault, path, call)) ?? noEntries;
   const key = readActiveUserKey(metadata);
   const found = [one, other].find((each) => each.key === key);
   if (found === undefined) return undefined;

@@ -3,7 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
-import { isKnownError, isVaultOutage } from '../../core/errors.ts';
+import { isVaultOutage } from '../../core/errors.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { LeakScan, PastLeaks, ReopenedLeaks } from '../../core/ports/past-leaks.ts';
 import type { SecretSync } from '../../core/ports/secret-sync.ts';
@@ -28,6 +28,7 @@ import {
 } from '../../keys/records/leak-memory.ts';
 import { LeakedPaths } from '../../keys/records/leaked-paths.ts';
 import { dottedNames, readKeysOfVersions } from '../../keys/selection/versions.ts';
+import { readMetadataIfAny } from '../holders/read-path.ts';
 
 export interface LeakMount {
   readonly vault: Pick<Vault, 'mount' | 'metadata' | 'versionKeys' | 'annotate'>;
@@ -85,7 +86,7 @@ async function reopenPath(
 ): Promise<ReopenedLeaks['values']> {
   const { path, target, leaks } = remembered;
   const mount = sources.mounts.find(({ vault }) => vault.mount === remembered.mount);
-  let metadata = mount && (await readMetadata(mount, remembered, call));
+  let metadata = mount && (await readMetadataIfAny(mount.vault, path, call));
   if (mount === undefined || metadata === undefined) return [];
   const { vault, secretSync } = mount;
   const before = metadata;
@@ -116,17 +117,6 @@ async function reopenPath(
   return [...held].map((key) => ({ path: nameOfPath(remembered), key }));
 }
 
-function readMetadata(
-  { vault }: LeakMount,
-  { path }: Pick<RememberedPath, 'path'>,
-  call: Call,
-): Promise<SecretMetadata | undefined> {
-  return vault.metadata(path, call).catch((error: unknown) => {
-    if (!isKnownError(error, 'vault-missing')) throw error;
-    return undefined;
-  });
-}
-
 /** Only a loss reopens a closed leak. `LeakedPaths` puts back those that are still open. */
 async function maintainLeakMemory(sources: LeakSources, call: Call): Promise<void> {
   const { paths } = await readLeakMemory(sources, call);
@@ -146,7 +136,7 @@ async function findUnremembered(
       const isNew = readPastLeaks(cached.metadata).some(
         (each) => !isExpired(each, clock.now()) && !isAmong(known.get(nameOfPath(cached)) ?? [], each),
       );
-      const metadata = isNew ? await readMetadata(mount, cached, call) : undefined;
+      const metadata = isNew ? await readMetadataIfAny(mount.vault, cached.path, call) : undefined;
       if (metadata !== undefined) updates.push({ mount: cached.mount, path: cached.path, metadata });
     }
   return updates;

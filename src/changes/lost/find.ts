@@ -161,13 +161,19 @@ export async function hasLostValue(access: KeyAccess, reader: SyncedSecret): Pro
 
 type KeyAccess = { readonly vault: Pick<Vault, 'versionKeys'>; readonly call: Call };
 
-async function readKeys({ vault, call }: KeyAccess, paths: readonly VaultPath[]): Promise<OtherKeys> {
+async function readKeys(access: KeyAccess, paths: readonly VaultPath[]): Promise<OtherKeys> {
   const keys = new Map<VaultPath, readonly KeyName[] | undefined>();
-  for (const path of new Set(paths)) {
-    const tree = await unlessGone(readKeyTree(vault, path, call));
-    keys.set(path, tree && findLeaves(tree).names);
-  }
+  for (const path of new Set(paths)) keys.set(path, await readKeysIfAny(access, path));
   return (path) => keys.get(path);
+}
+
+/** Returns undefined if the path or its newest version is gone. */
+export async function readKeysIfAny(
+  { vault, call }: KeyAccess,
+  path: VaultPath,
+): Promise<readonly KeyName[] | undefined> {
+  const tree = await unlessGone(readKeyTree(vault, path, call));
+  return tree && findLeaves(tree).names;
 }
 
 /** Vault keeps ten versions by default. */

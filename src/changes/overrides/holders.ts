@@ -1,6 +1,5 @@
 /** Decides whether a workload overrides a key on purpose, or may have a copy of the old value. */
 
-import { isKnownError } from '../../core/errors.ts';
 import { formatFullName } from '../../core/names/locate.ts';
 import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
@@ -14,6 +13,7 @@ import { isOwnValue } from '../../keys/metadata/own-values.ts';
 import { narrowToKeys, type SecretChange } from '../delivery/plan/affected-workloads.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { formatWorkload, type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
+import { readMetadataIfAny } from '../holders/read-path.ts';
 import { findOverriddenKeys, type OverriddenKey, toOwnValue } from './find.ts';
 
 type Context = Pick<PlanContext, 'workloads' | 'secretSync' | 'vault' | 'call' | 'view'>;
@@ -31,12 +31,9 @@ export async function findOverrideHolders(context: Context, write: Write): Promi
   const { path } = write;
   const overrides = findOverriddenKeys(context, write.changes);
   if (overrides.length === 0) return [];
-  const [byKey, metadata] = await Promise.all([
+  const [byKey, metadata = noEntries] = await Promise.all([
     write.changesByKey(),
-    vault.metadata(path, call).catch((error: unknown) => {
-      if (!isKnownError(error, 'vault-missing')) throw error;
-      return noEntries;
-    }),
+    readMetadataIfAny(vault, path, call),
   ]);
   const isReceivedElsewhere = ({ workload, reader, key }: OverriddenKey): boolean => {
     const hidden = byKey.filter((changes) =>

@@ -7,7 +7,7 @@ import { issuerEntriesAt } from '../../keys/selection/issuer-entries.ts';
 import { hasOpenLeak } from '../../keys/state/leaks-in-use.ts';
 import { keyStateOf, keyStatesOf, setupOf } from '../../keys/state/read.ts';
 import type { OtherHolder } from '../delivery/state.ts';
-import { readMetadataIfAny } from '../reading/reading.ts';
+import { readMetadataIfAny } from '../holders/read-path.ts';
 import type { ReadingContext } from '../reading/servers.ts';
 
 /** An action on the old value that needs manual confirmation while the app may still use it. */
@@ -42,7 +42,7 @@ async function findRisk(
   context: ReadingContext,
   { path, keys }: VaultWrite,
 ): Promise<OldValueRisk | undefined> {
-  const metadata = await readMetadataIfAny(context, path);
+  const metadata = await readMetadataIfAny(context.vault, path, context.call);
   if (metadata === undefined) return undefined;
   const setup = setupOf(context, path);
   if (hasOpenLeak(setup, metadata, keys)) return 'leak';

@@ -1,6 +1,5 @@
 /** Works out when each workload reads a path's values, from its program, the login checks, a person's answer and open leaks. */
 
-import { isKnownError } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names/names.ts';
 import type { SecretMetadata } from '../../core/ports/vault.ts';
 import { type ReadingTime, runsPods, type Workload } from '../../core/ports/workloads.ts';
@@ -10,6 +9,7 @@ import { replacesLeakInPods } from '../../keys/state/leaks-in-use.ts';
 import { setupOf } from '../../keys/state/read.ts';
 import type { DeliveryChoices } from '../delivery/plan/choices.ts';
 import { formatWorkload } from '../delivery/state.ts';
+import { readMetadataIfAny } from '../holders/read-path.ts';
 import { type ChangedValues, findServers, type ReadingContext } from './servers.ts';
 
 export function mountsValue({ kind, uses, isUnaffected }: Workload): boolean {
@@ -45,7 +45,7 @@ export async function findReading(
   const [servers, metadata] = await Promise.all([
     findServers(context, change, consumers),
     consumers.some(({ workload }) => followsAnswer(workload))
-      ? (change.metadata ?? readMetadataIfAny(context, change.path))
+      ? (change.metadata ?? readMetadataIfAny(context.vault, change.path, context.call))
       : undefined,
   ]);
   // Threat: the app read the file only at startup after all, and its leak is closed while it still uses the value.
@@ -62,16 +62,6 @@ export async function findReading(
     const reading = readingOf(consumer.workload);
     return reading === undefined ? consumer : { ...consumer, workload: { ...consumer.workload, reading } };
   };
-}
-
-export function readMetadataIfAny(
-  { vault, call }: ReadingContext,
-  path: VaultPath,
-): Promise<SecretMetadata | undefined> {
-  return vault.metadata(path, call).catch((error: unknown) => {
-    if (!isKnownError(error, 'vault-missing')) throw error;
-    return undefined;
-  });
 }
 
 /** If the paths disagree about a workload, the first of these counts. */

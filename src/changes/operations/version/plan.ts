@@ -47,6 +47,7 @@ import { findAmbiguousPaths } from '../../holders/ambiguous-paths.ts';
 import { findFirstStartHolders } from '../../holders/first-start.ts';
 import { findReplacedHashes } from '../../holders/hashes.ts';
 import { withRestoredBaselines } from '../../holders/pending-passwords.ts';
+import { readMetadataIfAny } from '../../holders/read-path.ts';
 import { recipientsOfKeys } from '../../holders/recipients.ts';
 import {
   findPossibleCopies,
@@ -344,10 +345,7 @@ export async function assertCanAdd(
   path: VaultPath,
 ): Promise<void> {
   const activity = `adding to ${formatObjectName(reader)}`;
-  const metadata = await context.vault.metadata(path, context.call).catch((error: unknown) => {
-    if (!isKnownError(error, 'vault-missing')) throw error;
-    return noMetadata;
-  });
+  const metadata = (await readMetadataIfAny(context.vault, path, context.call)) ?? noMetadata;
   const refusals = [
     checkManager(`${context.vault.mount}/${path}`, metadata),
     checkPinsSurvive(context, path, metadata),

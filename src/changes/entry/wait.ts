@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import { poll } from '../../core/async/poll.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { say, suggest } from '../../core/cards/message.ts';
@@ -288,12 +288,7 @@ class EntryWait {
   }
 
   async #orUnknown<Result>(work: Promise<Result> | undefined): Promise<Result | undefined> {
-    try {
-      return await work;
-    } catch (error) {
-      if (!isRecoverable(error, this.#context.call)) throw error;
-      return undefined;
-    }
+    return work?.catch(fallBackTo(undefined, this.#context.call));
   }
 }
 

@@ -223,21 +223,15 @@ export async function retractVerifiedVersion(
   const failing = delivery.consumers.filter(isFailingConsumer);
   const isOnlyLater = failing.length > 0 && failing.every(({ reason }) => isInLaterPod(reason));
   if (isOnlyLater && failing.every(({ reason }) => staysVerified(reason))) return;
-  const call = context.within(retractTimeoutMs);
-  try {
-    await updateHistory({ vault: context.vault, call }, path, (metadata) =>
-      isOnlyLater && metadata.currentVersion > version
-        ? {}
-        : {
-            ...retractedVersionPatch(metadata, version),
-            ...retractedKeysPatch(metadata, version),
-            ...outcomePatch(metadata, version),
-          },
-    );
-  } catch (error) {
-    if (!isRecoverableOrFrozen(error, context.call)) throw error;
-    context.log.warn({ path, reason: describeUnknown(error) }, 'verified version not retracted');
-  }
+  await updateOrWarn(context, path, 'verified version not retracted', (metadata) =>
+    isOnlyLater && metadata.currentVersion > version
+      ? {}
+      : {
+          ...retractedVersionPatch(metadata, version),
+          ...retractedKeysPatch(metadata, version),
+          ...outcomePatch(metadata, version),
+        },
+  );
 }
 
 /** After a read from a lagging standby, the cluster looks up to date, so only this record tells `status` and `sync`. */
@@ -248,7 +242,7 @@ export async function recordStaleRead(
   const { readers, consumers } = context.state;
   if (version === undefined || !readers.some(mayHaveReadStandby)) return;
   const isNeeded = consumers.some(needsRestart);
-  await updateStaleRead(context, path, (each) => staleReadPatch(each, version, isNeeded));
+  await updateOrWarn(context, path, staleReadWarning, (each) => staleReadPatch(each, version, isNeeded));
 }
 
 /** Clears that record if a sync has reached every Secret without a lagging standby, and has finished its restarts. */
@@ -259,27 +253,29 @@ export async function clearStaleRead(
   const { readers, consumers } = context.state;
   if (!readers.every(isUpToDate) || readers.some(mayHaveReadStandby)) return;
   if (consumers.filter(needsRestart).every(({ state }) => state === 'ready'))
-    await updateStaleRead(context, path, (each) => clearedStaleReadPatch(each, version));
+    await updateOrWarn(context, path, staleReadWarning, (each) => clearedStaleReadPatch(each, version));
 }
 
 function needsRestart({ by, outdated }: ConsumerProgress): boolean {
   return by !== 'nobody' || outdated === true;
 }
 
-async function updateStaleRead(
-  context: StepContext<DeliveryState>,
+async function updateOrWarn(
+  context: Pick<StepContext<never>, 'vault' | 'within' | 'call' | 'log'>,
   path: VaultPath,
+  warning: string,
   change: MetadataChange,
 ): Promise<void> {
   try {
     await updateHistory({ vault: context.vault, call: context.within(retractTimeoutMs) }, path, change);
   } catch (error) {
     if (!isRecoverableOrFrozen(error, context.call)) throw error;
-    context.log.warn({ path, reason: describeUnknown(error) }, 'record of a stale read not updated');
+    context.log.warn({ path, reason: describeUnknown(error) }, warning);
   }
 }
 
 const retractTimeoutMs = 5_000;
+const staleReadWarning = 'record of a stale read not updated';
 
 /** Why metadata couldn't be saved, for the card. */
 export function describeRecordError(error: unknown): string {

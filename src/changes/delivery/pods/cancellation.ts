@@ -1,6 +1,6 @@
 /** Notices that an undo has asked a delivery to stop waiting for its pods. */
 
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 
 type Context = Pick<StepContext<unknown>, 'isCancelled' | 'clock' | 'call'>;
@@ -31,11 +31,7 @@ export class WaitCancellation {
     if (this.#wasSeen || this.#subject === undefined || clock.monotonic() < this.#nextCheckAt)
       return this.#wasSeen;
     this.#nextCheckAt = clock.monotonic() + intervalMs;
-    try {
-      if (await this.#context.isCancelled(this.#subject)) this.#wasSeen = true;
-    } catch (error) {
-      if (!isRecoverable(error, call)) throw error;
-    }
+    if (await this.#context.isCancelled(this.#subject).catch(fallBackTo(false, call))) this.#wasSeen = true;
     return this.#wasSeen;
   }
 }

@@ -1,7 +1,7 @@
 /** Follows a workload whose pods can't start without a Secret. The kubelet starts them once it exists. */
 
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { poll } from '../../../core/async/poll.ts';
 import type { VaultPath } from '../../../core/names/names.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
@@ -14,6 +14,7 @@ import type { RequestContext, StepContext } from '../../../engine/operation.ts';
 import { type Consumer, pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { countServing, findPodProblem } from '../../verdict/pod-health.ts';
 import { runningSinceOf } from '../../verdict/pod-starts.ts';
+import { expectsPods } from '../observe-pods.ts';
 import type { Waiting } from '../plan/restart-decision.ts';
 import { type ConsumerProgress, type DeliveryState, formatWorkload, settleMsOf } from '../state.ts';
 import { oldPodReason, revisionsOf, runOf, withReason } from './evidence.ts';
@@ -39,18 +40,13 @@ async function findWaitingWorkloads(
   { workloads, call }: { readonly workloads: Pick<Workloads, 'pods'>; readonly call: Call },
   consumers: readonly Consumer[],
 ): Promise<ReadonlySet<string>> {
-  const all = consumers
-    .map(({ workload }) => workload)
-    .filter(({ kind, replicas }) => runsPods(kind) && replicas > 0);
+  const all = consumers.map(({ workload }) => workload).filter(expectsPods);
   const found = await Promise.all(
     uniqueBy(all, formatWorkload).map(async (workload) => {
       const { kind, namespace, name, ready } = workload;
       const isWaiting = await workloads
         .pods({ kind, namespace, name }, call)
-        .then(hasUnstartedPod, (error: unknown) => {
-          if (!isRecoverable(error, call)) throw error;
-          return ready === 0;
-        });
+        .then(hasUnstartedPod, fallBackTo(ready === 0, call));
       return isWaiting ? [formatWorkload(workload)] : [];
     }),
   );

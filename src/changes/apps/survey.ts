@@ -8,7 +8,7 @@ import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { UnreadyWorkload, Workload, WorkloadName, Workloads } from '../../core/ports/workloads.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
-import { expectsPods, listPodsOf, type PodList } from '../delivery/observe-pods.ts';
+import { consumersOfReaders, expectsPods, listPodsOf, type PodList } from '../delivery/observe-pods.ts';
 import { formatWorkload } from '../delivery/state.ts';
 
 /** The objects that a view covers. Callers apply a user's grants through it. */
@@ -68,9 +68,7 @@ export async function surveyApps(
   depth: AppSurvey['depth'],
 ): Promise<AppSurvey> {
   const { workloads, call } = context;
-  const consumers = scope.secrets.flatMap((reader) =>
-    workloads.workloadsUsing(reader.namespace, reader.targetSecret).map((workload) => ({ workload, reader })),
-  );
+  const consumers = consumersOfReaders(workloads, scope.secrets);
   const namespaces = new Set(scope.secrets.map(({ namespace }) => namespace));
   const unready = workloads.unreadyWorkloads().filter(({ namespace }) => namespaces.has(namespace));
   const running = depth === 'all' ? consumers.map(({ workload }) => workload).filter(expectsPods) : [];

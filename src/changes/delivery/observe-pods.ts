@@ -43,6 +43,16 @@ export function expectsPods({ kind, replicas }: Workload): boolean {
   return runsPods(kind) && replicas > 0;
 }
 
+/** A workload that uses several of the Secrets is listed once for each. */
+export function consumersOfReaders(
+  workloads: Pick<Workloads, 'workloadsUsing'>,
+  readers: readonly Consumer['reader'][],
+): readonly Consumer[] {
+  return readers.flatMap((reader) =>
+    workloads.workloadsUsing(reader.namespace, reader.targetSecret).map((workload) => ({ workload, reader })),
+  );
+}
+
 export async function observeConsumers(
   context: ObserveContext,
   consumers: readonly Consumer[],

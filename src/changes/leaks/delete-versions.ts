@@ -19,7 +19,7 @@ import { readKeysOfVersions } from '../../keys/selection/versions.ts';
 import type { KeepCause } from '../../keys/state/assess.ts';
 import { pathStateOf } from '../../keys/state/path.ts';
 import { keyStatesOf, setupOf } from '../../keys/state/read.ts';
-import { observeConsumers } from '../delivery/observe-pods.ts';
+import { consumersOfReaders, observeConsumers } from '../delivery/observe-pods.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { formatWorkload } from '../delivery/state.ts';
 import { isVisible, type Visibility } from '../verdict/inventory.ts';
@@ -53,13 +53,9 @@ export async function findRetention(
   const otherReaders = isClusterVisible ? secretSync.possibleReadersOf(path, 'other-stores') : [];
   const consumers = await observeConsumers(
     context,
-    readers
-      .flatMap((reader) =>
-        workloads
-          .workloadsUsing(reader.namespace, reader.targetSecret)
-          .map((workload) => ({ workload, reader })),
-      )
-      .filter(({ workload }) => !rotation.restarted.includes(formatWorkload(workload))),
+    consumersOfReaders(workloads, readers).filter(
+      ({ workload }) => !rotation.restarted.includes(formatWorkload(workload)),
+    ),
   );
   const facts = { ...rotation, consumers, others, keys, metadata, readers, otherReaders, isClusterVisible };
   const { deletable, kept } = decideRetention({ ...facts, overriding });

@@ -13,7 +13,7 @@ import { hasOutsideWrites } from '../../keys/metadata/values/records.ts';
 import { includesKey } from '../../keys/selection/missing.ts';
 import type { UsagePorts } from '../../keys/selection/names-in-use.ts';
 import { type FormerKey, isExtractedAs, readFormerKeys } from '../../keys/selection/removed.ts';
-import { type ObservedConsumer, observeConsumers } from '../delivery/observe-pods.ts';
+import { consumersOfReaders, type ObservedConsumer, observeConsumers } from '../delivery/observe-pods.ts';
 import { newestVersion } from '../holders/newest-value.ts';
 import { isBehind, reliesOnRereading } from '../holders/workload-values.ts';
 
@@ -48,14 +48,7 @@ export async function findRemovedKeys(
   );
   const removed = removedAmong(context, used, takers, former);
   if (removed.every(({ protectsData }) => protectsData)) return removed;
-  const consumers = await observeConsumers(
-    context,
-    takers.flatMap((reader) =>
-      context.workloads
-        .workloadsUsing(reader.namespace, reader.targetSecret)
-        .map((workload) => ({ workload, reader })),
-    ),
-  );
+  const consumers = await observeConsumers(context, consumersOfReaders(context.workloads, takers));
   return removed.filter(
     (key) => key.protectsData || consumers.some((each) => mayStillHave(each, key, used.metadata)),
   );

@@ -7,7 +7,7 @@ import type { Context, View } from '../../../engine/operation.ts';
 import type { Consumer } from '../../../engine/permissions/visible-secrets.ts';
 import { mountViews } from '../../../engine/views.ts';
 import { valueReadAt } from '../../verdict/pod-values.ts';
-import { observeConsumers } from '../observe-pods.ts';
+import { consumersOfReaders, observeConsumers } from '../observe-pods.ts';
 import { formatWorkload } from '../state.ts';
 
 /** Has an entry for each Vault that has lost data, which returns the time of a Secret's first sync since then. */
@@ -36,15 +36,10 @@ export async function findLastCopies(
   const found = mountViews(fleet).map(async ({ view, secretSync, workloads }) => {
     const syncedAt = times.get(otherVaultName(fleet, view));
     if (syncedAt === undefined || names.size === 0) return [];
-    const consumers = secretSync
-      .externalSecrets()
-      .filter((reader) => syncedAt(reader) !== undefined)
-      .flatMap((reader) =>
-        workloads
-          .workloadsUsing(reader.namespace, reader.targetSecret)
-          .map((workload) => ({ workload, reader })),
-      )
-      .filter(({ workload }) => names.has(formatWorkload(workload)));
+    const synced = secretSync.externalSecrets().filter((reader) => syncedAt(reader) !== undefined);
+    const consumers = consumersOfReaders(workloads, synced).filter(({ workload }) =>
+      names.has(formatWorkload(workload)),
+    );
     return (await observeConsumers({ workloads, call }, consumers)).filter(({ reader, pods = [] }) => {
       const at = Date.parse(syncedAt(reader) ?? '');
       return 'code' in pods || pods.some((pod) => (valueReadAt(pod) ?? Number.POSITIVE_INFINITY) <= at);

@@ -13,7 +13,7 @@ import { readParsedKeys } from '../../keys/metadata/parsed-values.ts';
 import { createRecipe, type Recipe, recipeProblem } from '../../keys/values/generate.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { predictRecipients, type Recipients } from '../delivery/plan/recipients.ts';
-import { formatWorkload, type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
+import { formatWorkload, type OtherHolder, unverifiableWorkload } from '../delivery/state.ts';
 
 function substitutes({ uses }: Workload): boolean {
   return uses.includes('substituteFrom');
@@ -99,8 +99,8 @@ async function holdersOf(
   const found = await Promise.all(
     keys.map(async (key) => {
       const workloads = workloadsAmong(await predictRecipients(context, { path, keys: [key] }));
-      return uniqueBy(workloads.filter(parses), formatWorkload).map(({ kind, namespace, name }) =>
-        unverifiableHolder({ kind, namespace, name, reason: { code: 'parsed-by-helm', key } }),
+      return uniqueBy(workloads.filter(parses), formatWorkload).map((each) =>
+        unverifiableWorkload(each, { code: 'parsed-by-helm', key }),
       );
     }),
   );

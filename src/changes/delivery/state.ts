@@ -219,6 +219,13 @@ export function unverifiableHolder(holder: UnverifiableHolder): OtherHolder {
   return { ...holder, state: 'unverifiable', ...withSentence(holder.reason) };
 }
 
+export function unverifiableWorkload(
+  { kind, namespace, name }: Pick<ConsumerProgress, 'kind' | 'namespace' | 'name'>,
+  reason: UnverifiableHolder['reason'],
+): OtherHolder {
+  return unverifiableHolder({ kind, namespace, name, reason });
+}
+
 /** The leaked versions that only a person may delete, because these keys may still need them. */
 export const UnprovenVersions = z.strictObject({
   code: z.enum(['untested', 'protects-data']),

@@ -6,7 +6,12 @@ import { readIndependentKeys } from '../../keys/metadata/independent-keys.ts';
 import type { StoredEntries } from '../../keys/metadata/lists.ts';
 import { readLocations } from '../../keys/metadata/locations.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
-import { formatWorkload, type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
+import {
+  formatWorkload,
+  type OtherHolder,
+  unverifiableHolder,
+  unverifiableWorkload,
+} from '../delivery/state.ts';
 import { recipientsOfKeys } from '../holders/recipients.ts';
 
 /** Files and strings that hold a whole login, and passwords that are derived from an access key. */
@@ -101,8 +106,7 @@ export async function findWorkloadsWithoutId(
       .map(({ workload }) => formatWorkload(workload));
     for (const { workload } of ofSecret.consumers) {
       if (workload.isUnaffected === true || haveId.includes(formatWorkload(workload))) continue;
-      const { kind, namespace, name } = workload;
-      found.push(unverifiableHolder({ kind, namespace, name, reason: { code: 'lacks-key-id', idKey } }));
+      found.push(unverifiableWorkload(workload, { code: 'lacks-key-id', idKey }));
     }
   }
   return found;

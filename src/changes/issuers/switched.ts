@@ -23,6 +23,7 @@ import {
   formatWorkload,
   type OtherHolder,
   unverifiableHolder,
+  unverifiableWorkload,
 } from '../delivery/state.ts';
 import { unaccountedSecrets } from '../delivery/unused-secrets.ts';
 import { recipientsOfKeys } from '../holders/recipients.ts';
@@ -132,9 +133,8 @@ function missedByDelivery(
         }),
       ),
     ...[...consumers, ...possibleConsumers].flatMap(({ workload }) => {
-      const { kind, namespace, name } = workload;
       const reason = whyUnverified(workload, planned.get(formatWorkload(workload)));
-      return reason === undefined ? [] : unverifiableHolder({ kind, namespace, name, reason });
+      return reason === undefined ? [] : unverifiableWorkload(workload, reason);
     }),
   ];
 }

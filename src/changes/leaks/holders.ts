@@ -5,13 +5,17 @@
 import type { VaultPath } from '../../core/names/names.ts';
 import type { VaultWrite } from '../../core/ports/secret-sync.ts';
 import { isReconciled, type Workload } from '../../core/ports/workloads.ts';
-import { withSentence } from '../../core/reasons/reason.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
 import { otherHolder } from '../delivery/inventory.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { previewDelivery } from '../delivery/plan/plan.ts';
-import { type DeliveryState, formatWorkload, type OtherHolder } from '../delivery/state.ts';
+import {
+  type DeliveryState,
+  formatWorkload,
+  type OtherHolder,
+  unverifiableWorkload,
+} from '../delivery/state.ts';
 import { recipientsOfKeys } from '../holders/recipients.ts';
 
 /**
@@ -35,18 +39,16 @@ export async function findUnrestartedWorkloads(
     .map(({ workload }) => workload)
     .filter((workload) => mayHoldValue(workload) && !listed.has(formatWorkload(workload)))
     .flatMap((workload): readonly OtherHolder[] => {
-      const { kind, namespace, name } = workload;
-      const holder = { kind, namespace, name, state: 'unverifiable' } as const;
       const progress = planned.get(formatWorkload(workload));
       if (progress === undefined)
-        return [{ ...holder, ...withSentence({ code: 'appeared-during-rotation' }) }];
-      if (isReconciled(kind))
+        return [unverifiableWorkload(workload, { code: 'appeared-during-rotation' })];
+      if (isReconciled(workload.kind))
         return progress.state === 'ready'
-          ? [{ ...holder, ...withSentence({ code: 'passes-on-leaked-value' }) }]
+          ? [unverifiableWorkload(workload, { code: 'passes-on-leaked-value' })]
           : [];
       const isTrusted = progress.by === 'nobody' && progress.outdated !== true;
       return isTrusted && workload.uses.includes('volume')
-        ? [{ ...holder, ...withSentence({ code: 'mounts-leaked-value' }) }]
+        ? [unverifiableWorkload(workload, { code: 'mounts-leaked-value' })]
         : [];
     });
   return uniqueBy(holders, (each) => otherHolder(each).name);

@@ -7,7 +7,7 @@ import type { KeysAt, SecretSync, VaultWrite } from '../../core/ports/secret-syn
 import type { Vault } from '../../core/ports/vault.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { maySupply } from '../../engine/permissions/visible-secrets.ts';
-import { type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
+import { type OtherHolder, unverifiableHolder, unverifiableWorkload } from '../delivery/state.ts';
 import { findMissingReferences, type MissingReference, type ReferencePorts } from './compare.ts';
 import { type KeysAfterWrites, readKeysAfter } from './key-names.ts';
 
@@ -107,9 +107,7 @@ export async function findUnreachedHolders(
 export function missingKeyHolders(missing: readonly MissingReference[]): readonly OtherHolder[] {
   return missing
     .slice(0, maxWorkloads)
-    .map(({ workload: { kind, namespace, name }, ...found }) =>
-      unverifiableHolder({ kind, namespace, name, reason: missingKeyReason(found) }),
-    );
+    .map((each) => unverifiableWorkload(each.workload, missingKeyReason(each)));
 }
 
 /** Stands for whatever the path's keys would have shown. */

@@ -14,7 +14,7 @@ import {
   formatWorkload,
   type OtherHolder,
   type ReaderProgress,
-  unverifiableHolder,
+  unverifiableWorkload,
 } from '../state.ts';
 import { findUnusedSecrets } from '../unused-secrets.ts';
 import { fetchPolicyStatuses, policyProblem } from './admission-policy.ts';
@@ -166,13 +166,8 @@ function settlePossibleConsumers(
   const { unstarted = [], running = [] } = Object.groupBy(possibleConsumers, ({ workload }) =>
     waiting?.workloads.has(formatWorkload(workload)) ? 'unstarted' : 'running',
   );
-  const holders = running.map(({ workload: { kind, namespace, name }, reader }) =>
-    unverifiableHolder({
-      kind,
-      namespace,
-      name,
-      reason: { code: 'keys-may-change', secret: reader.targetSecret },
-    }),
+  const holders = running.map(({ workload, reader }) =>
+    unverifiableWorkload(workload, { code: 'keys-may-change', secret: reader.targetSecret }),
   );
   return { consumers: [...consumers, ...unstarted], others: [...others, ...uniqueHolders(holders)] };
 }

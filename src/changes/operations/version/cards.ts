@@ -226,20 +226,11 @@ function stoppedCard(state: VersionState, fault: StopReason, wording: VersionWor
       ],
     };
   }
-  if (state.write.state === 'intended') {
-    return {
-      state: 'warning',
-      title: `${subject} may have been ${wording.done}`,
-      lines: errorLines(fault),
-      actions: [status],
-    };
-  }
-  return {
-    state: 'failure',
-    title: `${subject} ${plural(state.properties.length, 'was', 'were')} not ${wording.done}`,
-    lines: errorLines(fault),
-    actions: [status],
-  };
+  const failure = { lines: errorLines(fault), actions: [status] };
+  if (state.write.state === 'intended')
+    return { state: 'warning', title: `${subject} may have been ${wording.done}`, ...failure };
+  const title = `${subject} ${plural(state.properties.length, 'was', 'were')} not ${wording.done}`;
+  return { state: 'failure', title, ...failure };
 }
 
 /** Names the part of the delivery that was incomplete when the operation stopped. */

@@ -52,7 +52,7 @@ export function openIssuer(context: IssuerContext): KeyIssuer {
   };
   return {
     identifiesDisabledKeys: true,
-    list: async () => requireShape(z.array(Listed), successBody(await api('ListKeys'))).map(toListedKey),
+    list: async () => resultOf(z.array(Listed), await api('ListKeys')).map(toListedKey),
     identify: async (credential) => (await findKey(api, credential))?.accessKeyId,
     async works(credential) {
       if (s3Url === undefined) return (await findKey(api, credential))?.expired === false;
@@ -63,18 +63,12 @@ export function openIssuer(context: IssuerContext): KeyIssuer {
         region,
       });
       if (response.status === 403) return false;
-      requireShape(z.string().regex(/<ListAllMyBucketsResult/), successBody(response));
+      resultOf(z.string().regex(/<ListAllMyBucketsResult/), response);
       return true;
     },
     async create(name, modelId) {
-      const { permissions, buckets } = requireShape(
-        Access,
-        successBody(await api(`GetKeyInfo?${byId(modelId)}`)),
-      );
-      const key = requireShape(
-        Key,
-        successBody(await api('CreateKey', { name, allow: permissions, ...expiry() })),
-      );
+      const { permissions, buckets } = resultOf(Access, await api(`GetKeyInfo?${byId(modelId)}`));
+      const key = resultOf(Key, await api('CreateKey', { name, allow: permissions, ...expiry() }));
       await grant(api, key.accessKeyId, buckets);
       return { id: key.accessKeyId, secret: key.secretAccessKey };
     },
@@ -100,7 +94,7 @@ async function findKey(
 ): Promise<z.infer<typeof Key> | undefined> {
   const response = await api(`GetKeyInfo?${byId(id)}&showSecretKey=true`);
   if (isMissing(response)) return undefined;
-  const key = requireShape(Key, successBody(response));
+  const key = resultOf(Key, response);
   return isSameSecret(key.secretAccessKey, secret) ? key : undefined;
 }
 
@@ -122,6 +116,10 @@ const NoSuchKey = z.object({ code: z.literal('NoSuchAccessKey') });
 /** The status alone could come from a proxy. */
 function isMissing({ status, body }: HttpResponse): boolean {
   return status === 404 && NoSuchKey.safeParse(body).success;
+}
+
+function resultOf<Result>(schema: z.ZodType<Result>, response: HttpResponse): Result {
+  return requireShape(schema, successBody(response));
 }
 
 function byId(id: string): string {

@@ -17,7 +17,7 @@ import type { CreationRefusal } from '../../core/reasons/pods.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { oneLine } from '../../core/sanitize.ts';
 import { restartAnnotation } from '../clients/kubernetes/api.ts';
-import { boundedText, intern, listOf, truncateText } from '../clients/kubernetes/fields.ts';
+import { boundedText, intern, listOf, StringMap, truncateText } from '../clients/kubernetes/fields.ts';
 import { parseManifest } from '../clients/kubernetes/parse-manifest.ts';
 import { type FluxConsumer, type FluxProgress, readFluxConsumer } from '../flux/secret-consumers.ts';
 import { resetsRestartAnnotation } from './applied-template.ts';
@@ -99,8 +99,6 @@ export interface RolloutStatus {
   readonly conditions: readonly { readonly type: string; readonly status: string; readonly reason: string }[];
 }
 
-const StringMap = z.record(z.string(), z.string()).optional();
-
 const Count = z.number().int().default(0);
 
 const Template = z
@@ -165,7 +163,6 @@ const Manifest = z.object({
           status: boundedText(),
           reason: boundedText().default(''),
           message: z.string().catch(''),
-          lastUpdateTime: z.iso.datetime().optional().catch(undefined),
         }),
       ),
     })

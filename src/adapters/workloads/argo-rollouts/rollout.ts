@@ -27,11 +27,6 @@ export interface ArgoRollout {
    * server's time of that change.
    */
   readonly requested?: { readonly mark: string; readonly at: number } | undefined;
-  /**
-   * The time of the last restart in ISO 8601, after which all pods were created. Absent if the Rollout has been
-   * updated since that restart.
-   */
-  readonly restartedAt?: string | undefined;
   readonly phase: string;
   readonly message: string;
   readonly isAborted: boolean;
@@ -73,7 +68,6 @@ const Manifest = z.object({
       abort: z.boolean().default(false),
       currentPodHash: boundedText().default(''),
       stableRS: boundedText().default(''),
-      conditions: listOf(z.object({ type: z.string(), lastTransitionTime: Time })),
     })
     .prefault({ observedGeneration: 0, workloadObservedGeneration: 0 }),
 });
@@ -93,7 +87,6 @@ export function readArgoRollout(object: unknown): ArgoRollout {
     restartAt: spec.restartAt,
     isRestartHandled: spec.restartAt === undefined || spec.restartAt === status.restartedAt,
     requested: requestOf(manifest),
-    restartedAt: lastRestart(manifest),
     phase: status.phase,
     message: status.message,
     isAborted: status.abort,
@@ -125,18 +118,6 @@ function requestOf({ metadata }: Manifest): ArgoRollout['requested'] {
   );
   if (owner?.time === undefined) return undefined;
   return { mark: owner.manager.slice(restartManagerPrefix.length), at: owner.time };
-}
-
-/**
- * Returns the time of the last restart, or undefined if the Rollout has been updated since. The time of the last
- * update comes from the `Completed` condition, which changes when an update starts and when it ends, but not during a
- * restart.
- */
-function lastRestart({ status: { restartedAt, conditions } }: Manifest): string | undefined {
-  const updatedAt = conditions.find(({ type }) => type === 'Completed')?.lastTransitionTime ?? 0;
-  return restartedAt === undefined || updatedAt > restartedAt
-    ? undefined
-    : new Date(restartedAt).toISOString();
 }
 
 /** Returns a string that changes when the Rollout gets another pod template, and when a restart is requested. */

@@ -17,21 +17,14 @@ export async function inspectMissingPermissions(
   { botNamespaces, fix }: { readonly botNamespaces: BotNamespaces; readonly fix: Text },
   call: Call,
 ): Promise<readonly Finding[]> {
-  const limit = pLimit(maxConcurrentRequests);
   const needed = declared.needed.filter(
     ({ only }) => only === undefined || botNamespaces[only] !== undefined,
   );
-  const checked = await Promise.all(
-    needed.flatMap((permission) =>
-      permission.verbs.map((verb) =>
-        limit(async () => ({
-          permission,
-          verb,
-          allowed: await isAllowed(api, { permission, verb, botNamespaces }, call),
-        })),
-      ),
-    ),
-  );
+  const wanted = needed.flatMap((permission) => permission.verbs.map((verb) => ({ permission, verb })));
+  const checked = await pLimit(maxConcurrentRequests).map(wanted, async (each) => ({
+    ...each,
+    allowed: await isAllowed(api, each, botNamespaces, call),
+  }));
   const denied = checked.filter(({ allowed }) => !allowed);
   const missing = denied.filter(({ permission }) => permission.without === undefined);
   const notes = denied.flatMap(({ permission: { without, resource }, verb }) =>
@@ -72,11 +65,8 @@ export async function inspectMissingPermissions(
 
 async function isAllowed(
   api: KubernetesApi,
-  {
-    permission,
-    verb,
-    botNamespaces,
-  }: { readonly permission: NeededPermission; readonly verb: string; readonly botNamespaces: BotNamespaces },
+  { permission, verb }: { readonly permission: NeededPermission; readonly verb: string },
+  botNamespaces: BotNamespaces,
   call: Call,
 ): Promise<boolean> {
   const { group, only } = permission;

@@ -1,7 +1,7 @@
 /** Verifies that the admission policy is enforced before the bot patches anything. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt, isRecoverable } from '../../core/async/interruption.ts';
 import { say, suggest, type Wording } from '../../core/cards/message.ts';
 import type { Clock } from '../../core/clock.ts';
 import { adviceOf, ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
@@ -93,10 +93,7 @@ export class PolicyCheck implements AdmissionCheck<ProtectedKind> {
 
   async #probe(kind: ProtectedKind, call: Call): Promise<ProbeResult> {
     const isCacheReady = this.#options.isCacheReady();
-    const probes = await this.#options.probes(kind, call).catch((error: unknown) => {
-      if (isRecoverable(error, call)) return error;
-      throw error;
-    });
+    const probes = await attempt(call, () => this.#options.probes(kind, call)).recover((error) => error);
     if (isKnownError(probes)) return this.#evaluate(kind, probes);
     for (const { where, body } of probes) {
       try {

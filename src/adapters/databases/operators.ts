@@ -156,6 +156,15 @@ function parseVersion(text: string | null | undefined): string | undefined {
   return text != null && /^[\w.-]{1,64}$/.test(text) ? text : undefined;
 }
 
+const UserStatus = z.object({ conditions: listOf(z.object({ type: z.string(), status: z.string() })) });
+
+type UserStatus = z.infer<typeof UserStatus>;
+
+function notReadyReason(operator: string, name: string, status?: UserStatus | null): Reason | undefined {
+  const isFailing = status?.conditions.some((each) => each.type === 'Ready' && each.status === 'False');
+  return isFailing === true ? { code: 'database-user-not-ready', operator, name } : undefined;
+}
+
 const MariaDbUser = z.object({
   metadata: z.object({ name: z.string() }),
   spec: z.object({
@@ -164,7 +173,7 @@ const MariaDbUser = z.object({
     passwordHashSecretKeyRef: z.unknown().optional(),
     passwordPlugin: z.object({ pluginNameSecretKeyRef: z.unknown().optional() }).nullish(),
   }),
-  status: z.object({ conditions: listOf(z.object({ type: z.string(), status: z.string() })) }).nullish(),
+  status: UserStatus.nullish(),
 });
 
 /**
@@ -183,11 +192,7 @@ export const mariadb = {
       // Skip a user who has no password Secret, or for whom the operator uses a hash or a plugin instead of the
       // password.
       if (ref == null || hash != null || plugin?.pluginNameSecretKeyRef != null) return [];
-      const isFailing = status?.conditions.some((each) => each.type === 'Ready' && each.status === 'False');
-      const problem: Reason | undefined =
-        isFailing === true
-          ? { code: 'database-user-not-ready', operator: 'mariadb-operator', name: metadata.name }
-          : undefined;
+      const problem = notReadyReason('mariadb-operator', metadata.name, status);
       const user = spec.name || metadata.name;
       return [{ user, secret: ref.name, keys: { password: ref.key }, progress: { problem } }];
     },
@@ -197,12 +202,7 @@ export const mariadb = {
 const RabbitMqUser = z.object({
   metadata: z.object({ name: z.string() }),
   spec: z.object({ importCredentialsSecret: z.object({ name: z.string() }).nullish() }),
-  status: z
-    .object({
-      credentials: z.object({ name: z.string() }).nullish(),
-      conditions: listOf(z.object({ type: z.string(), status: z.string() })),
-    })
-    .nullish(),
+  status: UserStatus.extend({ credentials: SecretRef }).nullish(),
 });
 
 /**
@@ -220,11 +220,7 @@ export const rabbitmq = {
       const { metadata, spec, status } = RabbitMqUser.parse(object);
       const secret = spec.importCredentialsSecret?.name;
       if (secret === undefined) return [];
-      const isFailing = status?.conditions.some((each) => each.type === 'Ready' && each.status === 'False');
-      const problem: Reason | undefined =
-        isFailing === true
-          ? { code: 'database-user-not-ready', operator: 'messaging-topology-operator', name: metadata.name }
-          : undefined;
+      const problem = notReadyReason('messaging-topology-operator', metadata.name, status);
       const isCopied = status?.credentials != null && status.credentials.name !== secret;
       const updateBlocker: UpdateBlocker | undefined = isCopied
         ? { code: 'old-topology-operator' }

@@ -8,26 +8,21 @@ import { KeyName, VaultPath } from '../../core/names/names.ts';
  * Every change to an object repeats the same few thousand paths and keys, so each is validated and
  * stored only once.
  */
-const paths = new LRUCache<string, { readonly path?: VaultPath }>({ max: 4_000 });
+function cachedParser<Name>(max: number, parse: (text: string) => Name | undefined): typeof parse {
+  const cache = new LRUCache<string, { readonly name: Name | undefined }>({ max });
+  return (text) => {
+    const cached = cache.get(text);
+    if (cached !== undefined) return cached.name;
+    const name = parse(text);
+    cache.set(text, { name });
+    return name;
+  };
+}
 
 const CompiledPath = z.compile(VaultPath);
 
 /** The path, if Chatelaine accepts it. */
-export function parsePath(text: string): VaultPath | undefined {
-  const cached = paths.get(text);
-  if (cached !== undefined) return cached.path;
-  const path = CompiledPath.safeParse(text).data;
-  paths.set(text, path === undefined ? {} : { path });
-  return path;
-}
-
-const keys = new LRUCache<string, { readonly key?: KeyName }>({ max: 2_000 });
+export const parsePath = cachedParser<VaultPath>(4_000, (text) => CompiledPath.safeParse(text).data);
 
 /** The key, if it is a plain name. */
-export function parseKey(text: string): KeyName | undefined {
-  const cached = keys.get(text);
-  if (cached !== undefined) return cached.key;
-  const key = KeyName.safeParse(text).data;
-  keys.set(text, key === undefined ? {} : { key });
-  return key;
-}
+export const parseKey = cachedParser<KeyName>(2_000, (text) => KeyName.safeParse(text).data);

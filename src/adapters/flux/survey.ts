@@ -1,7 +1,7 @@
 /** Finds the version of Flux for `init`. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import { imageVersions, listOperatorImages } from '../clients/kubernetes/operator-images.ts';
 
@@ -11,13 +11,8 @@ export async function findSourceControllerVersion(
   call: Call,
 ): Promise<string | undefined> {
   const name = 'source-controller';
-  try {
-    return imageVersions(
-      await listOperatorImages(api, name, `app.kubernetes.io/component=${name}`, call),
-      name,
-    )[0];
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return undefined;
-  }
+  const images = await listOperatorImages(api, name, `app.kubernetes.io/component=${name}`, call).catch(
+    fallBackTo([], call),
+  );
+  return imageVersions(images, name)[0];
 }

@@ -7,7 +7,7 @@ import { isKnownError, isTransient } from '../../core/errors.ts';
 import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
 import { type KubernetesApi, undefinedIfMissing } from '../clients/kubernetes/api.ts';
 import { unexpectedResponse } from '../clients/kubernetes/errors.ts';
-import { Conditions, listOf } from '../clients/kubernetes/fields.ts';
+import { Conditions, listOf, StringMap } from '../clients/kubernetes/fields.ts';
 
 export interface JobContext {
   readonly api: KubernetesApi;
@@ -34,12 +34,7 @@ export const CronJob = z.object({
     schedule: z.string(),
     suspend: z.boolean().nullish(),
     jobTemplate: z.object({
-      metadata: z
-        .object({
-          labels: z.record(z.string(), z.string()).optional(),
-          annotations: z.record(z.string(), z.string()).optional(),
-        })
-        .optional(),
+      metadata: z.object({ labels: StringMap, annotations: StringMap }).optional(),
       spec: z.record(z.string(), z.unknown()),
     }),
   }),

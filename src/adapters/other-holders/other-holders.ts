@@ -51,8 +51,7 @@ export function createHolderSearch(context: HoldersContext): HolderSearch {
         ...(locations.includesReloadedJobs ? [reloadedJobSource(context, namespace, locations)] : []),
       ]),
     ];
-    const limit = pLimit(maxConcurrentRequests);
-    const listed = await Promise.all(sources.map((each) => limit(() => list(each, call))));
+    const listed = await pLimit(maxConcurrentRequests).map(sources, (each) => list(each, call));
     return [
       ...locations.secrets.flatMap((secret) => [
         ...secretCopies(context, secret),

@@ -42,17 +42,12 @@ export async function findShortLived(
   call: Inspection,
 ): Promise<readonly ShortLived[]> {
   const made = logins.filter(({ kind, through }) => kind === 'dynamic' && through.isGenerator);
-  const limit = pLimit(6);
-  const found = await Promise.all(
-    made.slice(0, maxRoles).map((login) =>
-      limit(async () => {
-        const { longestMs } = (await withFallback(dynamicRole(login.role, call), undefined, call)) ?? {};
-        const nextMs = refreshMs(login.reader);
-        const isShort = longestMs !== undefined && nextMs !== undefined && longestMs <= nextMs;
-        return isShort ? { login, longestMs } : undefined;
-      }),
-    ),
-  );
+  const found = await pLimit(6).map(made.slice(0, maxRoles), async (login) => {
+    const { longestMs } = (await withFallback(dynamicRole(login.role, call), undefined, call)) ?? {};
+    const nextMs = refreshMs(login.reader);
+    const isShort = longestMs !== undefined && nextMs !== undefined && longestMs <= nextMs;
+    return isShort ? { login, longestMs } : undefined;
+  });
   return found.filter((each) => each !== undefined);
 }
 

@@ -24,15 +24,10 @@ export async function readRoles(
 ): Promise<readonly StaticRoleDetails[]> {
   const ofVault = logins.filter(({ kind }) => kind === 'static').map(({ role }) => role);
   const roles = uniqueBy(ofVault, credentialsPath);
-  const limit = pLimit(6);
-  const seen = await Promise.all(
-    roles.slice(0, maxRoles).map((role) =>
-      limit(async () => {
-        const status = await withFallback(staticRole(role, call), undefined, call);
-        return status && { ...status, role, path: `${role.mount}/static-roles/${role.name}` };
-      }),
-    ),
-  );
+  const seen = await pLimit(6).map(roles.slice(0, maxRoles), async (role) => {
+    const status = await withFallback(staticRole(role, call), undefined, call);
+    return status && { ...status, role, path: `${role.mount}/static-roles/${role.name}` };
+  });
   return seen.filter((each) => each !== undefined);
 }
 

@@ -9,9 +9,9 @@ import { parsePath } from '../names.ts';
 import type { SecretIndex } from '../secret-index.ts';
 import { findUpdateBlocker, noNewValueReason } from '../sync/rules.ts';
 import { mayChangeMetadata, traceSecretData } from '../template/keys.ts';
-import { pinOf } from './read-values.ts';
+import { objectWith, pinOf } from './read-values.ts';
 import { applyRenaming } from './rewrite.ts';
-import { mergeObjects, objectOf, type TracedValue, unchanged } from './traced-value.ts';
+import { mergeObjects, type TracedValue, unchanged } from './traced-value.ts';
 
 /** Implements `SecretSync.secretContents`. */
 export function findContents(index: SecretIndex, reader: ObjectName, keysAt: KeysAt): SecretContents {
@@ -136,9 +136,4 @@ function traceKeys(
     return objectWith(summary.skipsMissing && readNames()?.length === 0 ? [] : [reference.secretKey ?? '']);
   const names = reference.property ? undefined : readNames();
   return names ? applyRenaming(objectWith(names), reference) : unchanged;
-}
-
-function objectWith(names: readonly string[]): TracedValue {
-  // A value may be an object, whose own keys a `merge` rewrite would take.
-  return objectOf(new Map(names.map((name) => [name, unchanged])));
 }

@@ -96,10 +96,11 @@ const generatedKeys = new Map([
 ]);
 
 export function traceGenerator(source: GeneratorSource, isLogin: boolean): TracedValue {
-  return applyRenaming(withKeys(isLogin ? credentialKeys : generatedKeys.get(source.kind)), source);
+  return applyRenaming(objectWith(isLogin ? credentialKeys : generatedKeys.get(source.kind)), source);
 }
 
-function withKeys(names: readonly string[] | undefined): TracedValue {
+export function objectWith(names: readonly string[] | undefined): TracedValue {
+  // A value may be an object, whose own keys a `merge` rewrite would take.
   return names === undefined ? unchanged : objectOf(new Map(names.map((name) => [name, unchanged])));
 }
 
@@ -109,7 +110,7 @@ async function traceExtracted(
   write: TracedWrite,
 ): Promise<TracedValue> {
   if (seesWrite(reference, layout, write)) return write.secret;
-  if (readCredential(reference, layout) !== undefined) return withKeys(credentialKeys);
+  if (readCredential(reference, layout) !== undefined) return objectWith(credentialKeys);
   const path = parsePath(rawPath(reference, layout, write.mount) ?? '');
   if (path === undefined) return unchanged;
   if (readsMetadata(reference, layout))
@@ -121,7 +122,7 @@ async function traceExtracted(
 
 async function traceMetadata(path: VaultPath, { outline }: TracedWrite): Promise<TracedValue> {
   const tags = await outline.tags(path);
-  return withKeys(tags && Object.keys(tags));
+  return objectWith(tags && Object.keys(tags));
 }
 
 async function traceOtherSecret(

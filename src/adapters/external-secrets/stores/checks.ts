@@ -64,7 +64,7 @@ export interface StoreExpectations {
   readonly fleet?: FleetExpectations | undefined;
 }
 
-export interface FleetExpectations {
+interface FleetExpectations {
   /** All the mounts that this cluster uses. */
   readonly used: readonly VaultIdentity[];
   /** The configured Vaults that are missing from this cluster's `vaults` setting. */

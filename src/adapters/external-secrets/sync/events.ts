@@ -18,6 +18,7 @@ export interface Warning {
 /** The most pages of Events to read. That is enough to group the failures by cause. */
 const maxPages = 10;
 
+/** The newest warning about each ExternalSecret, by uid. */
 export async function fetchWarnings(api: KubernetesApi, call: Call): Promise<ReadonlyMap<string, Warning>> {
   const all = new Map<string, Warning>();
   const fieldSelector = 'involvedObject.kind=ExternalSecret,type=Warning';
@@ -27,7 +28,9 @@ export async function fetchWarnings(api: KubernetesApi, call: Call): Promise<Rea
     api.get(where, request.activity, call, { fieldSelector, ...page });
   let pages = 0;
   for await (const page of listPages(request, fetch)) {
-    for (const [uid, warning] of warningsByUid(page)) keepNewest(all, uid, warning);
+    for (const event of EventList.safeParse(page).data?.items ?? []) {
+      for (const warning of warningOf(event)) keepNewest(all, uidOf(event), warning);
+    }
     pages += 1;
     if (pages === maxPages) break;
   }
@@ -52,15 +55,6 @@ const EventList = z.object({
   ),
 });
 
-/** The newest warning about each object, by uid. */
-export function warningsByUid(answer: unknown): ReadonlyMap<string, Warning> {
-  const warnings = new Map<string, Warning>();
-  for (const event of EventList.safeParse(answer).data?.items ?? []) {
-    for (const warning of warningOf(event)) keepNewest(warnings, uidOf(event), warning);
-  }
-  return warnings;
-}
-
 type Event = z.infer<typeof EventList>['items'][number];
 
 function warningOf(event: Event): readonly Warning[] {
@@ -75,7 +69,7 @@ function timeOf({ series, lastTimestamp, eventTime, firstTimestamp }: Event): st
 }
 
 /** Stores a warning about an object, unless a newer one is known. */
-export function keepNewest(warnings: Map<string, Warning>, uid: string, warning: Warning): void {
+function keepNewest(warnings: Map<string, Warning>, uid: string, warning: Warning): void {
   if (warning.at >= (warnings.get(uid)?.at ?? 0)) warnings.set(uid, warning);
 }
 

@@ -45,11 +45,12 @@ const otherAction = new RegExp(
 
 /** Returns the first part of a template's literal text that may be an action with other delimiters. */
 export function findOtherAction(source: string): string | undefined {
-  const found = otherAction.exec(literalTextOf(source));
+  const found = otherAction.exec(literalTextsOf(source).join('x'));
   return found === null ? undefined : `${found[1]} ${found[0]}`;
 }
 
-function literalTextOf(source: string): string {
+/** Splits a template into the text before each action, and the text after the last one. */
+export function literalTextsOf(source: string): readonly string[] {
   let end = 0;
   const parts = templateActions(source).map((action) => {
     const start = source.indexOf(action, end);
@@ -57,5 +58,5 @@ function literalTextOf(source: string): string {
     end = start + action.length;
     return before;
   });
-  return [...parts, source.slice(end)].join('x');
+  return [...parts, source.slice(end)];
 }

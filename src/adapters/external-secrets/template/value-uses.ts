@@ -12,6 +12,7 @@ import { namesInAction } from '../../../core/text.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import { copyOf } from '../../clients/kubernetes/fields.ts';
 import { templateTexts } from '../generated-values.ts';
+import { literalTextsOf } from './constructs.ts';
 import type { SecretTemplate } from './template.ts';
 
 /** The keys that lead from the template's input to a value. */
@@ -76,20 +77,15 @@ function usesIn(text: string): readonly TemplateUse[] {
 /** The fallback for a template that can't be parsed as a whole. It looks at one action at a time. */
 function guessUses(text: string): readonly TemplateUse[] {
   const actions = templateActions(text);
-  let end = 0;
-  const parts = actions.flatMap((action): Parts => {
-    const start = text.indexOf(action, end);
-    const before = text.slice(end, start);
-    end = start + action.length;
-    return [before, ...guessOutput(action)];
-  });
+  const literals = literalTextsOf(text);
+  const parts = actions.flatMap((action, at): Parts => [literals[at] ?? '', ...guessOutput(action)]);
   return [
     ...actions
       .filter((action) => mentionsParser.test(action))
       .flatMap(namesInAction)
       .map((name): TemplateUse => ({ as: 'structure', path: [name] })),
     // Calling any value a login would refuse entered values that have nothing to do with the URL.
-    ...usesInUrls([...parts, text.slice(end)]).map(
+    ...usesInUrls([...parts, ...literals.slice(-1)]).map(
       (use): TemplateUse => (use.path[0] === anyName ? { as: 'url', path: [anyName] } : use),
     ),
   ];

@@ -2,13 +2,7 @@
 
 import type { Certificates } from '../../core/ports/certificates.ts';
 import { listIfInstalled } from '../clients/kubernetes/list.ts';
-import {
-  fetchCertificate,
-  fetchLastRequest,
-  parseCertificate,
-  readCertificate,
-  readIssuer,
-} from './objects.ts';
+import { fetchCertificate, fetchLastRequest, readCertificate, readIssuer } from './objects.ts';
 import { awaitRenewed, type CertificatesContext, renew } from './renew.ts';
 
 export function createCertificates(context: CertificatesContext): Certificates {
@@ -18,10 +12,7 @@ export function createCertificates(context: CertificatesContext): Certificates {
       const certificates = await listIfInstalled(send, 'Certificate', readCertificate, call);
       return certificates === undefined ? { state: 'not-installed' } : { state: 'installed', certificates };
     },
-    async find(name, call) {
-      const object = await fetchCertificate(api, name, call);
-      return object === undefined ? undefined : parseCertificate(name, object);
-    },
+    find: (name, call) => fetchCertificate(api, name, call),
     async issuers(call) {
       const [clusterIssuers, issuers] = await Promise.all(
         (['ClusterIssuer', 'Issuer'] as const).map((kind) =>

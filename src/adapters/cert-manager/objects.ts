@@ -70,8 +70,13 @@ function timesOf(status: z.infer<typeof CertificateManifest>['status']) {
   return omitNullish({ notBefore, notAfter, renewalTime, lastFailure });
 }
 
-export function fetchCertificate(api: KubernetesApi, name: ObjectName, call: Call): Promise<unknown> {
-  return undefinedIfMissing(api.get(whereOf(name), describeRead(name), call));
+export async function fetchCertificate(
+  api: KubernetesApi,
+  name: ObjectName,
+  call: Call,
+): Promise<Certificate | undefined> {
+  const object = await undefinedIfMissing(api.get(whereOf(name), describeRead(name), call));
+  return object === undefined ? undefined : parseCertificate(name, object);
 }
 
 function whereOf({ namespace, name }: ObjectName) {

@@ -89,8 +89,7 @@ async function refetch(
   call: Call,
 ): Promise<Certificate | 'unreachable' | undefined> {
   try {
-    const object = await fetchCertificate(api, name, call);
-    return object === undefined ? undefined : parseCertificate(name, object);
+    return await fetchCertificate(api, name, call);
   } catch (error) {
     if (call.signal.aborted || isTransient(error)) return 'unreachable';
     throw error;

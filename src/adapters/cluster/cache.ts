@@ -106,8 +106,8 @@ export class ClusterCache {
       this.#watchStores(informerContext, 'SecretStore'),
       this.#watchGenerators(informerContext),
       this.#watchSecrets(informerContext),
-      ...([...podKinds, 'Rollout', 'CronJob', 'HelmRelease'] as const).map((kind) =>
-        this.#watchWorkloads(informerContext, kind),
+      ...([...podKinds, 'Rollout', 'CronJob', 'HelmRelease'] as const).map(
+        (kind) => new SupervisedInformer(informerContext, this.#workloadHandler(kind)),
       ),
       this.#watchServiceAccounts(informerContext, onAccount),
       this.#watchKustomizations(informerContext),
@@ -293,10 +293,6 @@ export class ClusterCache {
       put: (generator) => this.#inEachIndex((index) => index.putGenerator(generator)),
       remove: (name) => this.#inEachIndex((index) => index.removeGenerator(name)),
     });
-  }
-
-  #watchWorkloads(context: InformerContext, kind: WorkloadKind) {
-    return new SupervisedInformer(context, this.#workloadHandler(kind));
   }
 
   #workloadHandler<Kind extends WorkloadKind>(kind: Kind) {

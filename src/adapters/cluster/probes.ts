@@ -2,12 +2,12 @@
 
 import type { Call } from '../../core/async/call.ts';
 import type { ProtectedKind } from '../admission/policy-check.ts';
-import { argoProbes } from '../argo-cd/probes.ts';
-import { certificateProbes } from '../cert-manager/probes.ts';
+import { harmlessArgoChanges } from '../argo-cd/probes.ts';
+import { harmlessCertificateChange } from '../cert-manager/probes.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
-import type { Probe } from '../clients/kubernetes/probes.ts';
+import { listProbes, type Probe } from '../clients/kubernetes/probes.ts';
 import { externalSecretsProbes } from '../external-secrets/probes.ts';
-import { fluxProbes } from '../flux/probes.ts';
+import { harmlessFluxChanges } from '../flux/probes.ts';
 import { workloadProbes } from '../workloads/probes.ts';
 import { ClusterCache } from './cache.ts';
 
@@ -24,12 +24,12 @@ export async function findProbes(
       return cache.indexes.flatMap((index) => externalSecretsProbes(index, kind));
     case 'Kustomization':
     case 'GitRepository':
-      return fluxProbes(api, kind, call);
+      return listProbes(api, { kind }, harmlessFluxChanges[kind], call);
     case 'Application':
     case 'ApplicationSet':
-      return argoProbes(api, kind, call);
+      return listProbes(api, { kind }, harmlessArgoChanges[kind], call);
     case 'Certificate':
-      return certificateProbes(api, call);
+      return listProbes(api, { kind, subresource: 'status' }, harmlessCertificateChange, call);
     default:
       return workloadProbes(cache.workloads, kind);
   }

@@ -81,7 +81,24 @@ export class WorkerTask {
     call: Call,
     isDone = (): Promise<boolean> => Promise.resolve(false),
   ): Promise<'succeeded' | TaskFailure | undefined> {
-    return awaitEnd(this.#context, jobName(this.#context.cronJob.name, mark), call, isDone);
+    const context = this.#context;
+    const name = jobName(context.cronJob.name, mark);
+    // Kubernetes deletes a pod that hasn't started by the deadline, and the reason goes with it.
+    let obstacle: WorkerFailure | undefined;
+    // An app may be down until the Job ends, which normally takes a few seconds.
+    const intervalMs = (pauses: number): number => context.pollMs / (pauses < 40 ? 4 : 1);
+    return pollUntilDeadline({ clock: context.clock, call }, { intervalMs }, async () => {
+      // The Job is read first: once it has ended, the pods that are read afterwards are all that it will ever have.
+      const job = await fetchJob(context, name, call);
+      if (typeof job === 'object' && findCondition(job, 'Complete')) return 'succeeded';
+      const attempts = await readAttemptsIfPossible(context, name, call);
+      if (job === undefined || attempts === undefined) return undefined;
+      // The pod's status is about a second ahead of the Job's.
+      if (attempts.hasSucceeded) return 'succeeded';
+      obstacle = attempts.obstacle ?? obstacle;
+      if (!attempts.isActive) return failureOf(job, attempts, obstacle);
+      return (await isDone()) ? 'succeeded' : undefined;
+    });
   }
 
   /** Runs a Job without parameters, as the CronJob's schedule does. */
@@ -125,30 +142,6 @@ export interface TaskFailure {
   readonly reason: WorkerFailure;
   /** Whether the Job had only one pod, which reported the reason itself. */
   readonly isReported: boolean;
-}
-
-function awaitEnd(
-  context: JobContext,
-  name: string,
-  call: Call,
-  isDone: () => Promise<boolean>,
-): Promise<'succeeded' | TaskFailure | undefined> {
-  // Kubernetes deletes a pod that hasn't started by the deadline, and the reason goes with it.
-  let obstacle: WorkerFailure | undefined;
-  // An app may be down until the Job ends, which normally takes a few seconds.
-  const intervalMs = (pauses: number): number => context.pollMs / (pauses < 40 ? 4 : 1);
-  return pollUntilDeadline({ clock: context.clock, call }, { intervalMs }, async () => {
-    // The Job is read first: once it has ended, the pods that are read afterwards are all that it will ever have.
-    const job = await fetchJob(context, name, call);
-    if (typeof job === 'object' && findCondition(job, 'Complete')) return 'succeeded';
-    const attempts = await readAttemptsIfPossible(context, name, call);
-    if (job === undefined || attempts === undefined) return undefined;
-    // The pod's status is about a second ahead of the Job's.
-    if (attempts.hasSucceeded) return 'succeeded';
-    obstacle = attempts.obstacle ?? obstacle;
-    if (!attempts.isActive) return failureOf(job, attempts, obstacle);
-    return (await isDone()) ? 'succeeded' : undefined;
-  });
 }
 
 function readAttemptsIfPossible(context: JobContext, job: string, call: Call): Promise<Attempts | undefined> {

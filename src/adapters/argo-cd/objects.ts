@@ -385,9 +385,7 @@ function pathOf({ path, chart }: Source): string | undefined {
   return path === undefined || chart !== undefined ? undefined : repositoryPath(path);
 }
 
-function isRenaming(
-  kustomize: { namePrefix?: string | undefined; nameSuffix?: string | undefined } | null | undefined,
-): true | undefined {
+function isRenaming(kustomize: Source['kustomize']): true | undefined {
   return Boolean(kustomize?.namePrefix || kustomize?.nameSuffix) || undefined;
 }
 

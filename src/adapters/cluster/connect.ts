@@ -41,6 +41,7 @@ import { createFluxDeployer } from '../flux/deployer.ts';
 import type { JobContext } from '../jobs/cron-job.ts';
 import { createHolderSearch } from '../other-holders/other-holders.ts';
 import { createSnapshots } from '../snapshots/snapshots.ts';
+import type { OtherTasks } from '../worker/doctor.ts';
 import type { WorkerTarget } from '../worker/task.ts';
 import { createWorker } from '../worker/worker.ts';
 import { createWorkloads } from '../workloads/workloads.ts';
@@ -54,7 +55,7 @@ import { findProbes } from './probes.ts';
 import { cacheLimitOf, loadRemoteConfig, type RemoteCluster } from './remote.ts';
 import { ClusterUsability } from './usability.ts';
 
-export interface KubernetesOptions {
+export interface KubernetesOptions extends OtherTasks {
   readonly access: ClusterAccess;
   /** A person's own connection, which replaces `access`. Without `mayWrite`, it is only used to read. */
   readonly personal?: Connection | undefined;
@@ -88,9 +89,6 @@ export interface KubernetesOptions {
   readonly snapshots?: ObjectName;
   /** The CronJob that is the template of the worker's Jobs, if the worker is enabled. */
   readonly worker?: ObjectName;
-  /** The names of the worker's issuers. */
-  readonly issuers?: readonly string[] | undefined;
-  readonly hasLoginChecks?: boolean | undefined;
   /** The name and cache limit of a cluster in which the bot doesn't run. Absent for the bot's own cluster. */
   readonly remote?: RemoteCluster | undefined;
   /** Lets the caller disable the cluster later. */
@@ -291,7 +289,7 @@ function createAdapter(
     async ping(call) {
       await api.version(call);
     },
-    inspectors: ({ awaitingValues, staticRole, dynamicRole, ...inspection }) => [
+    inspectors: ({ staticRole, dynamicRole, ...inspection }) => [
       createClusterCheck({
         ...policyOptions,
         stores: () => cache.indexes.flatMap((index) => index.stores()),
@@ -315,7 +313,6 @@ function createAdapter(
           await secretSync.testWebhook(0, call);
           return secretSync.syncHealth()[0]?.outages;
         },
-        awaitingValues,
         unsupportedReferences: () => secrets.unsupportedReferences(),
       }),
       createDatabasesCheck({
@@ -370,9 +367,8 @@ function jobContextsOf(
   };
 }
 
-interface DoctorOptions extends Pick<ExternalSecretsCheckOptions, 'role' | 'replicas' | 'fleet'> {
-  /** ExternalSecrets that were merged and are waiting for their first value, which is not a failure. */
-  readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
+interface DoctorOptions
+  extends Pick<ExternalSecretsCheckOptions, 'role' | 'replicas' | 'fleet' | 'awaitingValues'> {
   readonly staticRole?: DatabasesCheckOptions['staticRole'];
   readonly dynamicRole?: DatabasesCheckOptions['dynamicRole'];
 }

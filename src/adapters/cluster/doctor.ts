@@ -14,12 +14,12 @@ import { inspectPolicy } from '../admission/doctor.ts';
 import type { PolicyOptions } from '../admission/policy-check.ts';
 import type { JobContext } from '../jobs/cron-job.ts';
 import { inspectSnapshots } from '../snapshots/doctor.ts';
-import { inspectWorker } from '../worker/doctor.ts';
+import { inspectWorker, type OtherTasks } from '../worker/doctor.ts';
 import { botPermissions, remotePermissions } from './permissions.ts';
 
 const findings = findingsFor('Kubernetes');
 
-export interface ClusterCheckOptions extends PolicyOptions {
+export interface ClusterCheckOptions extends PolicyOptions, OtherTasks {
   /** The bot's own namespace. */
   readonly namespace: string;
   /** The stores that point at the bot's Vault mount. */
@@ -30,9 +30,6 @@ export interface ClusterCheckOptions extends PolicyOptions {
   readonly snapshots?: JobContext;
   /** Absent if the worker isn't enabled. */
   readonly worker?: JobContext;
-  /** The names of the worker's issuers. */
-  readonly issuers?: readonly string[] | undefined;
-  readonly hasLoginChecks?: boolean | undefined;
   /** The cluster's name, unless it is the bot's own. A remote cluster stores no Leases. */
   readonly remote?: string | undefined;
 }

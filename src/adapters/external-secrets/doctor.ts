@@ -20,19 +20,15 @@ import { count } from '../../core/text.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import { externalSecretsGroup, findUnsupportedSync } from './api-support.ts';
 import { inspectOperatorVersion } from './operator-version.ts';
-import { checkStores, type FleetExpectations, readStores } from './stores/checks.ts';
+import { checkStores, readStores, type StoreExpectations } from './stores/checks.ts';
 import { findUnreadyRoutes } from './stores/services.ts';
-import { pointsAtMount, type StoreSummary, type VaultIdentity } from './stores/stores.ts';
+import { pointsAtMount, type StoreSummary } from './stores/stores.ts';
 import { failureGroup } from './sync/failure-groups.ts';
 
 const findings = findingsFor('External Secrets');
 
-export interface ExternalSecretsCheckOptions {
+export interface ExternalSecretsCheckOptions extends StoreExpectations {
   readonly api: KubernetesApi;
-  readonly vault: VaultIdentity;
-  /** The role with which the bot itself logs in to Vault. */
-  readonly role?: string;
-  readonly fleet?: FleetExpectations | undefined;
   readonly replicas: (call: Call) => Promise<readonly Replica[]>;
   readonly failures: (call: Call) => Promise<readonly SyncFailure[]>;
   /** Undefined while the caches aren't current. */

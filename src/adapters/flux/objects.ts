@@ -115,6 +115,8 @@ const KustomizationManifest = z.object({
     .nullish(),
 });
 
+type KustomizationManifest = z.infer<typeof KustomizationManifest>;
+
 /** Undefined for anything but a Kustomization. */
 export function readKustomization(object: unknown): Kustomization | undefined {
   const read = KustomizationManifest.safeParse(object).data;
@@ -155,9 +157,7 @@ export function folderOf(path: string): string {
 }
 
 /** Keeps only the inline variables that are short enough to be part of an object's name. */
-function variablesOf(
-  postBuild: z.infer<typeof KustomizationManifest>['spec']['postBuild'],
-): Kustomization['variables'] {
+function variablesOf(postBuild: KustomizationManifest['spec']['postBuild']): Kustomization['variables'] {
   const entries = Object.entries(postBuild?.substitute ?? {});
   const hasVariables = entries.length > 0 || (postBuild?.substituteFrom ?? []).length > 0;
   if (!hasVariables && postBuild?.substituteStrategy !== 'Always') return undefined;
@@ -168,26 +168,20 @@ function variablesOf(
   );
 }
 
-function secretsOf({
-  decryption,
-  postBuild,
-  kubeConfig,
-}: z.infer<typeof KustomizationManifest>['spec']): readonly string[] {
+function secretsOf({ decryption, postBuild, kubeConfig }: KustomizationManifest['spec']): readonly string[] {
   const variables = (postBuild?.substituteFrom ?? []).filter(
     ({ kind, optional }) => kind === 'Secret' && optional !== true,
   );
   return [decryption?.secretRef, kubeConfig?.secretRef, ...variables].flatMap((each) => each?.name ?? []);
 }
 
-function decryptionOf(
-  decryption: z.infer<typeof KustomizationManifest>['spec']['decryption'],
-): Kustomization['decryption'] {
+function decryptionOf(decryption: KustomizationManifest['spec']['decryption']): Kustomization['decryption'] {
   if (decryption == null) return undefined;
   return { provider: decryption.provider, ...omitNullish({ secret: decryption.secretRef?.name }) };
 }
 
 /** For any source but a GitRepository, the revision is a digest, and the origin revision holds the commit. */
-function statusOf(status: z.infer<typeof KustomizationManifest>['status'], sourceKind: string) {
+function statusOf(status: KustomizationManifest['status'], sourceKind: string) {
   const isGit = sourceKind === 'GitRepository';
   return {
     ...omitNullish({

@@ -140,7 +140,8 @@ function adviceFor(reason: WorkerFailure | undefined, namespace: string, job: st
   return advice === undefined ? log : [...formatMarkup(`${advice} `), ...log];
 }
 
-interface OtherTasks {
+export interface OtherTasks {
+  /** The names of the worker's issuers. */
   readonly issuers?: readonly string[] | undefined;
   readonly hasLoginChecks?: boolean | undefined;
 }

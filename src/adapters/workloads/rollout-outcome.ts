@@ -9,24 +9,12 @@ export function timedOutRollout(rollout: RolloutStatus | undefined, minGeneratio
   if (rollout === undefined)
     return { state: 'late', ready: 0, wanted: 0, progress: { code: 'rollout-status-unknown' } };
   const { desired, ready, updated } = rollout;
+  const notStarted = { state: 'late', ready: 0, wanted: desired } as const;
   if (rollout.pause !== undefined)
-    return {
-      state: 'late',
-      ready: 0,
-      wanted: desired,
-      progress: { code: 'deployment-paused', ...rollout.pause },
-    };
-  if (rollout.generation < minGeneration) {
-    return { state: 'late', ready: 0, wanted: desired, progress: { code: 'rollout-not-started' } };
-  }
-  if (rollout.observedGeneration < rollout.generation) {
-    return {
-      state: 'late',
-      ready: 0,
-      wanted: desired,
-      progress: { code: 'change-not-observed' },
-    };
-  }
+    return { ...notStarted, progress: { code: 'deployment-paused', ...rollout.pause } };
+  if (rollout.generation < minGeneration) return { ...notStarted, progress: { code: 'rollout-not-started' } };
+  if (rollout.observedGeneration < rollout.generation)
+    return { ...notStarted, progress: { code: 'change-not-observed' } };
   // Work out how many new pods are ready. The status's ready count includes old pods, so subtract all old pods to get
   // a number that is never too high.
   const readyOfNew = Math.max(0, Math.min(ready - oldPodCount(rollout), updated));

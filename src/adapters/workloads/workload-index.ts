@@ -22,6 +22,7 @@ import { readingOfSecret } from './programs.ts';
 import { isRestartedByReloader } from './reloader.ts';
 import { evaluateRollout } from './rollout-outcome.ts';
 import { operatorPartOf } from './sync-operator.ts';
+import type { SecretKey } from './variables.ts';
 import type { WorkloadSummary } from './workload.ts';
 import { asTemplateOnly, withTemplateOf } from './workload-ref.ts';
 
@@ -243,11 +244,8 @@ export class WorkloadIndex {
       ...(summary.isRestartReset && { isRestartReset: true }),
       ...(summary.images && { images: summary.images }),
       ...needsIn(summary, secret),
-      ...encryptionKeysIn(summary, secret),
-      ...knownVariablesIn(summary, secret),
-      ...serverKeysIn(summary, secret),
+      ...keyUsesIn(summary, secret),
       ...readingOfSecret(summary, secret),
-      ...overridesIn(summary, secret),
     };
   }
 
@@ -336,28 +334,21 @@ function needsIn(
   };
 }
 
-function encryptionKeysIn(
-  { encryptionKeys = [] }: WorkloadSummary,
+/** What the workload does with the keys of one Secret. */
+function keyUsesIn(
+  summary: WorkloadSummary,
   secret: string,
-): Pick<Workload, 'encryptionKeys'> {
-  const keys = encryptionKeys.filter((each) => each.secret === secret).map(({ key }) => key);
-  return keys.length === 0 ? {} : { encryptionKeys: keys };
-}
-
-function knownVariablesIn(
-  { knownVariables: all }: WorkloadSummary,
-  secret: string,
-): Pick<Workload, 'knownVariables'> {
-  return all === undefined ? {} : { knownVariables: all.filter((each) => each.secret === secret) };
-}
-
-function serverKeysIn({ ownPasswords = [] }: WorkloadSummary, secret: string): Pick<Workload, 'serverKeys'> {
-  const keys = ownPasswords.filter((each) => each.secret === secret).map(({ key }) => key);
-  return keys.length === 0 ? {} : { serverKeys: keys };
-}
-
-function overridesIn({ environments }: WorkloadSummary, secret: string): Pick<Workload, 'overridesOf'> {
-  return environments === undefined ? {} : { overridesOf: (key) => findOverrides(environments, secret, key) };
+): Pick<Workload, 'encryptionKeys' | 'knownVariables' | 'serverKeys' | 'overridesOf'> {
+  const { knownVariables, environments } = summary;
+  const keysOf = (all: readonly SecretKey[] = []): readonly string[] =>
+    all.filter((each) => each.secret === secret).map(({ key }) => key);
+  const [encryptionKeys, serverKeys] = [keysOf(summary.encryptionKeys), keysOf(summary.ownPasswords)];
+  return {
+    ...(encryptionKeys.length > 0 && { encryptionKeys }),
+    ...(knownVariables && { knownVariables: knownVariables.filter((each) => each.secret === secret) }),
+    ...(serverKeys.length > 0 && { serverKeys }),
+    ...(environments && { overridesOf: (key) => findOverrides(environments, secret, key) }),
+  };
 }
 
 /** A ServiceAccount with the Secrets that its pods use to pull images. */

@@ -59,6 +59,7 @@ const maxExplained = 10;
 
 export interface StoreExpectations {
   readonly vault: VaultIdentity;
+  /** The role with which the bot itself logs in to Vault. */
   readonly role?: string;
   /** Absent if only one cluster and one mount are configured. */
   readonly fleet?: FleetExpectations | undefined;

@@ -9,7 +9,7 @@ import { uniqueBy } from '../core/unique-by.ts';
 import { toolOf } from './build-tool.ts';
 import { kustomizationNames, localEntries, type TextFile } from './kustomization.ts';
 import type { RepositoryReader } from './manifests.ts';
-import { isRecord, plainDocuments } from './yaml.ts';
+import { plainDocuments, valueAt } from './yaml.ts';
 
 /** Normalises a path: `./kubernetes/apps/` becomes `kubernetes/apps`, and the root becomes ''. */
 export function cleanPath(path: string): string {
@@ -176,7 +176,6 @@ export function isYaml(path: string): boolean {
 
 export function namespaceSetBy(kustomization: TextFile | undefined): Namespace | undefined {
   if (kustomization === undefined) return undefined;
-  const plain = plainDocuments(kustomization.text)?.[0];
-  const namespace = isRecord(plain) ? plain['namespace'] : undefined;
+  const namespace = valueAt(plainDocuments(kustomization.text)?.[0], 'namespace');
   return typeof namespace === 'string' ? (namespace as Namespace) : undefined;
 }

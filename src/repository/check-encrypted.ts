@@ -4,7 +4,7 @@ import type { PlainObjectName } from '../core/names/names.ts';
 import { planRefused } from './errors.ts';
 import type { TextFile } from './kustomization.ts';
 import type { ManifestName } from './manifests.ts';
-import { isRecord, plainDocuments } from './yaml.ts';
+import { isRecord, plainDocuments, recordAt, valueAt } from './yaml.ts';
 
 /**
  * The final check before an encrypted file is proposed: it must contain exactly one Secret, with this name and every
@@ -39,9 +39,7 @@ function encryptedSecretProblem(secret: unknown, { name }: PlainObjectName): str
     return 'the Secret in the file doesn’t have the expected name';
   if (!isRecord(secret['sops']) || typeof secret['sops']['mac'] !== 'string')
     return 'the file is not encrypted with SOPS';
-  const values = ['data', 'stringData'].flatMap((each) =>
-    Object.values(isRecord(secret[each]) ? secret[each] : {}),
-  );
+  const values = ['data', 'stringData'].flatMap((each) => Object.values(recordAt(secret, each)));
   if (values.length === 0) return 'the Secret in the file has no values';
   return values.every(isEncryptedText) ? undefined : 'a value in the file is not encrypted';
 }
@@ -53,8 +51,7 @@ function encryptedSecretProblem(secret: unknown, { name }: PlainObjectName): str
 export function encryptionProblem(text: string, { kind, target }: ManifestName): string | undefined {
   if (kind === 'File') return encryptedFileProblem(plainDocuments(text)?.[0]);
   const secrets = (plainDocuments(text) ?? []).filter((each) => isRecord(each) && each['kind'] === 'Secret');
-  const nameOf = (each: unknown): unknown =>
-    isRecord(each) && isRecord(each['metadata']) && each['metadata']['name'];
+  const nameOf = (each: unknown): unknown => valueAt(each, 'metadata', 'name');
   if (!secrets.some((each) => nameOf(each) === target.name))
     return `the file contains no Secret named ${target.name}`;
   return secrets

@@ -68,10 +68,7 @@ function formOf(spec: PlainMap, mount: VaultMount): Partial<Conventions> {
   };
 }
 
-export function usesStore(
-  spec: Readonly<Record<string, unknown>>,
-  store: ManifestSettings['store'],
-): boolean {
+export function usesStore(spec: PlainMap, store: ManifestSettings['store']): boolean {
   const ref = spec['secretStoreRef'];
   return isRecord(ref) && ref['name'] === store.name && (ref['kind'] ?? 'SecretStore') === store.kind;
 }

@@ -11,7 +11,7 @@ import { isFluxUnit } from './build-tool.ts';
 import { cleanPath } from './built-paths.ts';
 import type { RepositorySnapshot } from './manifests.ts';
 import { maxFilesSearched, readText, yamlFiles } from './references.ts';
-import { isRecord, type PlainMap, plainDocuments, textOf } from './yaml.ts';
+import { isRecord, type PlainMap, plainDocuments, recordAt, textOf } from './yaml.ts';
 
 /**
  * A chart in the form of a `DeployUnit`, so that its files can be searched like any others. Its `id` is that of the
@@ -56,14 +56,9 @@ export async function findFluxCharts(
   return uniqueBy(deployed, (each) => `${each.release} ${each.path}`);
 }
 
-function mapAt(value: unknown, ...keys: readonly string[]): PlainMap {
-  const found = keys.reduce((at, key) => (isRecord(at) ? at[key] : undefined), value);
-  return isRecord(found) ? found : {};
-}
-
 function chartPathOf(release: PlainMap): string | undefined {
-  const chart = mapAt(release, 'spec', 'chart', 'spec');
-  return mapAt(chart, 'sourceRef')['kind'] === 'GitRepository'
+  const chart = recordAt(release, 'spec', 'chart', 'spec');
+  return recordAt(chart, 'sourceRef')['kind'] === 'GitRepository'
     ? cleanPath(join(textOf(chart['chart'])))
     : undefined;
 }
@@ -73,7 +68,7 @@ async function deployedChart(
   release: PlainMap,
   assumed: Namespace,
 ): Promise<FluxChart | undefined> {
-  const [metadata, spec] = [mapAt(release, 'metadata'), mapAt(release, 'spec')];
+  const [metadata, spec] = [recordAt(release, 'metadata'), recordAt(release, 'spec')];
   const [name, namespace] = [textOf(metadata['name']), textOf(metadata['namespace']) || assumed];
   const object = { group: 'helm.toolkit.fluxcd.io', kind: 'HelmRelease', namespace, name };
   const unit = (await snapshot.appliedBy(object))?.covering;
@@ -87,6 +82,6 @@ async function deployedChart(
     defaultNamespace: Namespace.safeParse(target || namespace).data,
     releaseName: textOf(spec['releaseName']) || [target, name].filter(Boolean).join('-'),
     decrypts: false,
-    needsNewVersion: mapAt(spec, 'chart', 'spec')['reconcileStrategy'] !== 'Revision',
+    needsNewVersion: recordAt(spec, 'chart', 'spec')['reconcileStrategy'] !== 'Revision',
   };
 }

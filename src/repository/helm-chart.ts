@@ -8,7 +8,7 @@ import type { DeployUnit } from '../core/ports/deployer.ts';
 import { quote } from '../core/sanitize.ts';
 import { helmNotEditable } from './errors.ts';
 import type { RepositoryReader } from './manifests.ts';
-import { isRecord, plainDocuments } from './yaml.ts';
+import { plainDocuments, recordAt } from './yaml.ts';
 
 /** Whether Helm renders this file: it is somewhere under a `templates/` directory next to a Chart.yaml. */
 export async function isChartTemplate(repository: RepositoryReader, path: string): Promise<boolean> {
@@ -121,8 +121,7 @@ export function editChartTemplate(
 ): string {
   const render = (text: string): Unescaped => resolveEscapes(text, (_, index) => placeholder(index));
   const { text, expressions } = render(template);
-  const document = plainDocuments(text)?.[documentIndex];
-  const spec = isRecord(document) && isRecord(document['spec']) ? document['spec'] : {};
+  const spec = recordAt(plainDocuments(text)?.[documentIndex], 'spec');
   const fields = JSON.stringify(editedFields.map((name) => spec[name]));
   const blocking = expressions.find(
     (each, index) => !valueAction.test(each) || fields.includes(placeholder(index)),

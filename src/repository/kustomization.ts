@@ -11,7 +11,6 @@ import {
   hasAnchorsOrTags,
   insertItem,
   insertLines,
-  isRecord,
   type ListInText,
   lineStart,
   lineStartAfter,
@@ -22,9 +21,9 @@ import {
   parsesTo,
   plainDocuments,
   readDocuments,
+  recordAt,
   removeItem,
   removeLines,
-  stringItems,
   textOf,
   type YamlDocument,
 } from './yaml.ts';
@@ -97,8 +96,7 @@ function isMapOrEmpty(document: YamlDocument | undefined): boolean {
 }
 
 function firstDocument(text: string): PlainMap {
-  const plain = plainDocuments(text)?.[0];
-  return isRecord(plain) ? plain : {};
+  return recordAt(plainDocuments(text)?.[0]);
 }
 
 /** Parses a kustomization for editing. Throws manifest-not-editable. */
@@ -134,7 +132,7 @@ function resourceList({ path, text, document }: OpenKustomization): ListInText |
   if (!isSeq(list)) throw notEditable(path, 'its resources field is not a list');
   if (hasAnchorsOrTags(list))
     throw notEditable(path, 'its resources list contains an anchor, an alias or a tag');
-  if (stringItems(list) === undefined) {
+  if (!list.items.every((each) => isScalar(each) && typeof each.value === 'string')) {
     throw notEditable(path, 'its resources list contains an item that isn’t a path');
   }
   return { text, list, keyAt: nodeStart(pair.key) };

@@ -4,6 +4,7 @@ import { basename, dirname, join } from 'node:path/posix';
 import { isKnownError } from '../core/errors.ts';
 import type { VaultPath } from '../core/names/names.ts';
 import { trimEndSlashes } from '../core/text.ts';
+import { isYaml } from './built-paths.ts';
 import { parseKey } from './conventions.ts';
 import { kustomizationNames, type TextFile } from './kustomization.ts';
 import type { ManifestSettings, References, RepositoryReader } from './manifests.ts';
@@ -179,9 +180,7 @@ export async function yamlFiles(
     );
     files.push(
       ...entries
-        .filter(
-          ({ kind, name }) => kind === 'file' && (/\.ya?ml$/.test(name) || kustomizationNames.includes(name)),
-        )
+        .filter(({ kind, name }) => kind === 'file' && (isYaml(name) || kustomizationNames.includes(name)))
         .map((each) => each.path),
     );
     const below = entries.filter(({ kind }) => kind === 'folder').map((each) => each.path);

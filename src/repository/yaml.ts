@@ -63,12 +63,8 @@ export function hasAnchorsOrTags(node: unknown): boolean {
   if (isAlias(node)) return true;
   if (!isCollection(node) && !isScalar(node)) return false;
   visit(node, {
-    Alias: () => {
-      found = true;
-      return visit.BREAK;
-    },
     Node: (_, each) => {
-      if ((!isAlias(each) && each.anchor !== undefined) || each.tag?.startsWith('!')) {
+      if (isAlias(each) || each.anchor !== undefined || each.tag?.startsWith('!')) {
         found = true;
         return visit.BREAK;
       }
@@ -244,12 +240,6 @@ function removeFromFlow({ text, list }: ListInText, at: number): Edit | undefine
   return /^[\s,]*$/.test(between) ? { start, end, text: '' } : undefined;
 }
 
-/** The items of a list of strings; undefined if it holds anything else. */
-export function stringItems(list: YAMLSeq): readonly string[] | undefined {
-  const texts = list.items.map((each) => (isScalar(each) ? each.value : undefined));
-  return texts.every((each) => typeof each === 'string') ? texts : undefined;
-}
-
 /** Inserts lines in a map that has one key per line: after `afterKey` if it exists, or else after the last key. */
 export function insertPair(text: string, map: YAMLMap, lines: readonly string[], afterKey?: string): Edit {
   const previous = afterKey === undefined ? undefined : findPair(map, afterKey)?.value;
@@ -290,4 +280,10 @@ export function textOf(value: unknown): string {
 /** Returns the value at a path of keys, or undefined if there is none. */
 export function valueAt(value: unknown, ...keys: readonly string[]): unknown {
   return keys.reduce<unknown>((at, key) => (isRecord(at) ? at[key] : undefined), value);
+}
+
+/** Returns the map at a path, or an empty map if there is none. */
+export function recordAt(value: unknown, ...keys: readonly string[]): PlainMap {
+  const found = valueAt(value, ...keys);
+  return isRecord(found) ? found : {};
 }

@@ -4,6 +4,7 @@ import { parseDuration } from '../../../core/time.ts';
 import { type Conventions, defaultPolicies } from '../../../repository/conventions.ts';
 import { planRefused } from '../../../repository/errors.ts';
 import type { ManifestSettings, NewExternalSecret, RequestedKey } from '../../../repository/manifests.ts';
+import type { PlainMap } from '../../../repository/yaml.ts';
 
 export interface ExternalSecretParts {
   readonly name: string;
@@ -24,7 +25,7 @@ export function buildShortExternalSecret(
   parts: ExternalSecretParts,
   { store, refreshInterval }: ManifestSettings,
   { hasInterval = false, policies }: Pick<Conventions, 'hasInterval' | 'policies'>,
-): Readonly<Record<string, unknown>> {
+): PlainMap {
   const { name, namespace, how, secret, key, keys } = parts;
   const interval = goDuration(refreshInterval);
   return {
@@ -50,10 +51,7 @@ export function buildShortExternalSecret(
  * Builds the ExternalSecret with its defaults written out, and its fields in the order that is easiest to read.
  * `checkAgainstCluster` later adds any other defaults from the cluster's CRD schema.
  */
-export function buildExternalSecret(
-  parts: ExternalSecretParts,
-  settings: ManifestSettings,
-): Readonly<Record<string, unknown>> {
+export function buildExternalSecret(parts: ExternalSecretParts, settings: ManifestSettings): PlainMap {
   const { name, namespace, how } = parts;
   return {
     apiVersion: 'external-secrets.io/v1',
@@ -118,14 +116,14 @@ export function dataEntry(
   key: string,
   { key: property, secretKey }: RequestedKey,
   writesDefaults = true,
-): Readonly<Record<string, unknown>> {
+): PlainMap {
   return {
     secretKey: secretKey ?? property,
     remoteRef: writesDefaults ? remoteRef(key, property) : { key, property },
   };
 }
 
-function remoteRef(key: string, property?: string): Readonly<Record<string, unknown>> {
+function remoteRef(key: string, property?: string): PlainMap {
   return {
     key,
     ...(property !== undefined && { property }),

@@ -3,7 +3,7 @@
 import type { ErrorObject, ValidateFunction } from 'ajv';
 import type { FetchSchema } from '../../../core/ports/cluster.ts';
 import { planRefused } from '../../../repository/errors.ts';
-import { isRecord, type PlainMap } from '../../../repository/yaml.ts';
+import { isRecord, type PlainMap, valueAt } from '../../../repository/yaml.ts';
 
 /**
  * Validates an object as the API server would, except that an unknown field is an error (the server silently drops
@@ -36,20 +36,16 @@ function withDefaults(schema: unknown, value: unknown): unknown {
   if (Array.isArray(value)) return value.map((each) => withDefaults(schema['items'], each));
   if (!isRecord(value)) return value;
   const fields = isRecord(schema['properties']) ? schema['properties'] : {};
-  const missing = Object.entries(fields).filter(
-    ([name, field]) => !Object.hasOwn(value, name) && isRecord(field) && field['default'] !== undefined,
-  );
-  const all = { ...value, ...Object.fromEntries(missing.map(([name, field]) => [name, defaultOf(field)])) };
+  const defaults = Object.entries(fields)
+    .map(([name, field]) => [name, structuredClone(valueAt(field, 'default'))] as const)
+    .filter(([name, fallback]) => !Object.hasOwn(value, name) && fallback !== undefined);
+  const all = { ...value, ...Object.fromEntries(defaults) };
   return Object.fromEntries(
     Object.entries(all).map(([name, each]) => [
       name,
       withDefaults(Object.hasOwn(fields, name) ? fields[name] : schema['additionalProperties'], each),
     ]),
   );
-}
-
-function defaultOf(field: unknown): unknown {
-  return isRecord(field) ? structuredClone(field['default']) : undefined;
 }
 
 async function findViolations(schema: PlainMap, manifest: PlainMap): Promise<readonly string[]> {

@@ -13,7 +13,7 @@ import type { ManifestKind, ObjectInGit, RepositorySnapshot } from '../../../rep
 import { kustomizationsReferencing, mentions } from '../../../repository/references.ts';
 import type { FoundObject, ManifestFile, Survey } from '../../../repository/survey.ts';
 import { unitsBuildingBase } from '../../../repository/units-building.ts';
-import { describeInvalidYaml, isRecord, plainDocuments } from '../../../repository/yaml.ts';
+import { describeInvalidYaml, plainDocuments, recordAt, valueAt } from '../../../repository/yaml.ts';
 
 export interface LocatedObject {
   readonly file: ManifestFile;
@@ -171,15 +171,12 @@ function isInNamespace(survey: Survey, object: FoundObject, target: PlainObjectN
 
 /** The Secret that an object produces, if any. */
 export function secretNameOf(survey: Survey, { kind, name, plain }: FoundObject): string | undefined {
-  const spec = isRecord(plain['spec']) ? plain['spec'] : {};
   const named = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined);
-  const target = isRecord(spec['target']) ? spec['target'] : {};
-  const secrets: Readonly<Record<string, () => string | undefined>> = {
-    Secret: () => name,
-    ExternalSecret: () =>
-      target['creationPolicy'] === 'Merge' ? undefined : (named(target['name']) ?? name),
-    Certificate: () => named(spec['secretName']),
-  };
-  const secret = Object.hasOwn(secrets, kind) ? secrets[kind]?.() : undefined;
+  const target = recordAt(plain, 'spec', 'target');
+  const secret = new Map([
+    ['Secret', name],
+    ['ExternalSecret', target['creationPolicy'] === 'Merge' ? undefined : (named(target['name']) ?? name)],
+    ['Certificate', named(valueAt(plain, 'spec', 'secretName'))],
+  ]).get(kind);
   return secret === undefined ? undefined : substituteVariables(secret, survey.covering?.substitute);
 }

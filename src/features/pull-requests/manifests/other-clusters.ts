@@ -101,10 +101,8 @@ async function routeInThisCluster(
   { file, manifest }: Candidate,
 ): Promise<readonly string[] | undefined> {
   if (!isRecord(valueAt(manifest, 'spec'))) return undefined;
-  const [name, namespace] = [
-    textOf(valueAt(manifest, 'metadata', 'name')),
-    textOf(valueAt(manifest, 'metadata', 'namespace')),
-  ];
+  const name = textOf(valueAt(manifest, 'metadata', 'name'));
+  const namespace = textOf(valueAt(manifest, 'metadata', 'namespace'));
   const builders = await snapshot.buildersOf(join(textOf(valueAt(manifest, 'spec', 'path'))));
   // A kustomization file may set the namespace.
   const own = builders.find((each) => each === `${namespace || each.split('/')[0]}/${name}`);

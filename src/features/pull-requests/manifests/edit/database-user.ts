@@ -19,6 +19,7 @@ import {
   nodeAt,
   nodeStart,
   type PlainMap,
+  recordAt,
   textOf,
 } from '../../../../repository/yaml.ts';
 import { keyTemplate } from '../build-external-secret.ts';
@@ -32,15 +33,7 @@ import {
   readsVaultKey,
   usesOnlyName,
 } from './external-secret.ts';
-import {
-  addAt,
-  applyChecked,
-  isNonEmptyMap,
-  type ObjectInFile,
-  openObject,
-  recordAt,
-  requireMap,
-} from './object.ts';
+import { addAt, applyChecked, isNonEmptyMap, type ObjectInFile, openObject, requireMap } from './object.ts';
 
 type ManagedUser = Pick<AdoptedPassword, 'key' | 'user' | 'label'>;
 

@@ -24,12 +24,14 @@ import {
   nodeAt,
   nodeStart,
   type PlainMap,
+  recordAt,
   removeItem,
   removePair,
   textOf,
 } from '../../../../repository/yaml.ts';
 import { dataEntry, isGoIdentifier, isSecretKey, keyTemplate } from '../build-external-secret.ts';
 import {
+  addAt,
   applyChecked,
   hasAnchorOrTag,
   type ObjectInFile,
@@ -168,7 +170,7 @@ export function addDataEntry(opened: OpenExternalSecret, requested: RequestedKey
   // Copy the store of the existing entry for this path, because the ExternalSecret's default store may not be Vault.
   const source = sibling !== undefined && 'sourceRef' in sibling ? { sourceRef: sibling['sourceRef'] } : {};
   const entry = { ...dataEntry(remoteKey(sibling, target), requested, writesDefaults(spec)), ...source };
-  return 'data' in spec ? appendDataEntry(opened, entry) : addDataList(opened, entry);
+  return 'data' in spec ? appendDataEntry(opened, entry) : addAt(opened, [], { data: [entry] });
 }
 
 /** Whether a `data` entry reads this key from the target path. */
@@ -214,13 +216,6 @@ function dataList({ text, target, doc }: OpenExternalSecret): ListInText & { rea
   );
 }
 
-function addDataList(opened: OpenExternalSecret, entry: object): string {
-  const { text, target, doc, spec } = opened;
-  const lines = writeYaml({ data: [entry] }, inferFormatting([{ path: target.file, text }]));
-  const map = requireMap(target, nodeAt(doc.contents, 'spec'));
-  return applyChecked(opened, insertPair(text, map, lines), { ...spec, data: [entry] });
-}
-
 /** Whether the Secret receives only the keys that its template lists. */
 export function hasReplacingTemplate(spec: PlainMap): boolean {
   const template = dataTemplate(spec);
@@ -229,8 +224,7 @@ export function hasReplacingTemplate(spec: PlainMap): boolean {
 
 /** The template that builds the Secret's data, if there is one. */
 export function dataTemplate(spec: PlainMap): PlainMap | undefined {
-  const target = isRecord(spec['target']) ? spec['target'] : {};
-  const { template } = target;
+  const { template } = recordAt(spec, 'target');
   return isRecord(template) && ('data' in template || 'templateFrom' in template) ? template : undefined;
 }
 
@@ -257,8 +251,7 @@ function quoteTemplate(value: string, text: string): string {
 }
 
 export function withTemplateData(spec: PlainMap, data: PlainMap): PlainMap {
-  const target = isRecord(spec['target']) ? spec['target'] : {};
-  return { ...spec, target: { ...target, template: { ...dataTemplate(spec), data } } };
+  return { ...spec, target: { ...recordAt(spec, 'target'), template: { ...dataTemplate(spec), data } } };
 }
 
 /**

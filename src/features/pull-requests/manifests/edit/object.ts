@@ -16,6 +16,7 @@ import {
   parsesTo,
   plainDocuments,
   readDocuments,
+  recordAt,
   removePair,
   type YamlDocument,
 } from '../../../../repository/yaml.ts';
@@ -99,14 +100,6 @@ export function addAt(opened: OpenObject, path: readonly string[], added: PlainM
 
 function columnOf(text: string, at: number): number {
   return at - (text.lastIndexOf('\n', at - 1) + 1);
-}
-
-/** Returns the map at a path, or an empty map if there is none. */
-export function recordAt(map: PlainMap, ...path: readonly string[]): PlainMap {
-  return path.reduce<PlainMap>((outer, key) => {
-    const inner = outer[key];
-    return isRecord(inner) ? inner : {};
-  }, map);
 }
 
 export function isNonEmptyMap(value: unknown): boolean {

@@ -12,6 +12,7 @@ import {
   nodeEnd,
   nodeStart,
   type PlainMap,
+  recordAt,
   textOf,
 } from '../../../../repository/yaml.ts';
 import { keyTemplate } from '../build-external-secret.ts';
@@ -25,7 +26,7 @@ import {
   usesName,
   withTemplateData,
 } from './external-secret.ts';
-import { addAt, applyChecked, type ObjectInFile, openObject, recordAt } from './object.ts';
+import { addAt, applyChecked, type ObjectInFile, openObject } from './object.ts';
 
 interface UserPairEdit extends Pick<UserPairRequest, 'role' | 'users' | 'path'> {
   /** The secret store that can read `path`. */

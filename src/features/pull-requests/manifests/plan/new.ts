@@ -23,7 +23,7 @@ import {
   type WrittenObject,
 } from '../../../../repository/manifests.ts';
 import { checkPlace, objectsIn, type Survey, surveyAround } from '../../../../repository/survey.ts';
-import { isRecord, parsesTo } from '../../../../repository/yaml.ts';
+import { isRecord, type PlainMap, parsesTo } from '../../../../repository/yaml.ts';
 import { withAnnotations } from '../annotations.ts';
 import { buildCertificate, checkDnsNames } from '../build-certificate.ts';
 import {
@@ -114,13 +114,11 @@ function metadataFor(
 }
 
 interface Content {
-  readonly manifest: Manifest;
+  readonly manifest: PlainMap;
   readonly neighbours: readonly TextFile[];
   readonly secret: string;
   readonly request: { readonly target: PlainObjectName };
 }
-
-type Manifest = Readonly<Record<string, unknown>>;
 
 function planFile(
   kind: ManifestKind,

@@ -1,7 +1,7 @@
 /** Works out which tool a deploy unit (a Flux Kustomization or an Argo CD Application) uses to build its directory. */
 
 import { formatObjectName } from '../core/names/names.ts';
-import { type BuildTool, type DeployUnit, deployerOf, unitKindOf } from '../core/ports/deployer.ts';
+import { type BuildTool, type DeployUnit, unitKindOf } from '../core/ports/deployer.ts';
 import { kustomizationNames } from './kustomization.ts';
 import type { RepositoryReader } from './manifests.ts';
 
@@ -28,9 +28,4 @@ export function isFluxUnit({ id }: DeployUnit): boolean {
 /** Names a unit in messages: `Argo CD Application argocd/jellyfin`. */
 export function describeUnit({ id }: DeployUnit): string {
   return `${unitKindOf(id)} ${formatObjectName(id)}`;
-}
-
-/** Returns "Flux" or "Argo CD" for use in messages, or "your deployer" if the unit is unknown. */
-export function deployerName(unit: DeployUnit | undefined): string {
-  return unit === undefined ? 'your deployer' : deployerOf(unit.id);
 }

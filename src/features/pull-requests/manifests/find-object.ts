@@ -3,8 +3,8 @@
 import { dirname } from 'node:path/posix';
 import { isInside } from '../../../core/directories.ts';
 import { formatObjectName, type PlainObjectName } from '../../../core/names/names.ts';
+import { deployerOf } from '../../../core/ports/deployer.ts';
 import { listInProse } from '../../../core/text.ts';
-import { deployerName } from '../../../repository/build-tool.ts';
 import { cleanPath } from '../../../repository/built-paths.ts';
 import { HelmRefusal, planRefused } from '../../../repository/errors.ts';
 import { findFluxCharts, isFluxChart } from '../../../repository/flux-charts.ts';
@@ -34,7 +34,7 @@ export function requireObject(survey: Survey, { kind, target }: ObjectInGit): Lo
     activity: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
     problem:
       first === undefined
-        ? `there is no ${kind} ${formatObjectName(target)} in ${survey.folder}${survey.covering === undefined ? '' : ` or in any related directory that ${deployerName(survey.covering)} deploys`}`
+        ? `there is no ${kind} ${formatObjectName(target)} in ${survey.folder}${survey.covering === undefined ? '' : ` or in any related directory that ${deployerOf(survey.covering.id)} deploys`}`
         : `several files define the ${kind} ${formatObjectName(target)}: ${others}`,
     next:
       first === undefined

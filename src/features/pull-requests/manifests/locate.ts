@@ -187,14 +187,8 @@ export function plannedObject(
   kind: ManifestKind,
   target: PlainObjectName,
 ): ManifestChange['object'] {
-  const secret = ResourceName.safeParse(secretNameOf(survey, object));
-  return {
-    kind,
-    target,
-    path: file.path,
-    secret: secret.success ? secret.data : target.name,
-    builtBy: survey.covering?.id,
-  };
+  const secret = ResourceName.safeParse(secretNameOf(survey, object)).data ?? target.name;
+  return { kind, target, path: file.path, secret, builtBy: survey.covering?.id };
 }
 
 export async function findManifest(

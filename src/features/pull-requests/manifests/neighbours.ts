@@ -108,9 +108,8 @@ async function deployedPaths(
 
 /** Returns the paths that match a template, some of which may not exist. Searches at most 40 directories per level. */
 async function matchingPaths(repository: RepositoryReader, template: string): Promise<readonly string[]> {
-  const [first, ...rest] = template.split('/');
   let found = [''];
-  for (const segment of [first ?? '', ...rest]) {
+  for (const segment of template.split('/')) {
     if (!segment.includes('{')) found = found.map((each) => joinPath(each, segment));
     else
       found = (

@@ -17,7 +17,7 @@ import { applyWithoutPullRequest } from '../apply/apply.ts';
 import { planAddition, secretToExtend } from '../plan/addition.ts';
 import { askForValues } from '../plan/bootstrap-values.ts';
 import { planEdit } from '../plan/edit.ts';
-import { planWithGuess } from '../plan/new.ts';
+import { planNewSecret } from '../plan/new.ts';
 import { withCardNotes } from '../plan/state.ts';
 import { startProposal } from '../propose/propose.ts';
 import { generateAddedKeys } from '../revisions/added-keys.ts';
@@ -80,7 +80,7 @@ async function proposeOrAsk(
   request: NewSecretRequest,
   args: NewArguments,
 ): Promise<CommandReply> {
-  const { state, guess } = await planWithGuess(context, request);
+  const { state, guess } = await planNewSecret(context, request);
   // Scripts and agents can't answer a question, so they get the best guess with a warning.
   if (guess !== undefined && context.actor.surface === 'slack')
     return { card: confirmGuessCard(guess, args) };

@@ -2,7 +2,6 @@
 
 import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts';
 import { writeCommand } from '../../../changes/entry/command.ts';
-import type { ApprovedKeys } from '../../../changes/operations/set/plan.ts';
 import { assertCanAdd } from '../../../changes/operations/version/plan.ts';
 import { say, storedCommand, suggest, type Wording } from '../../../core/cards/message.ts';
 import { requiredCli, type ShellCommand } from '../../../core/cards/shell-command.ts';
@@ -28,7 +27,7 @@ import {
   userProvidedNames,
   type ValueSource,
 } from '../../../keys/values/sources.ts';
-import type { ManifestChange, RepositorySnapshot } from '../../../repository/manifests.ts';
+import type { ManifestChange, RepositorySnapshot, RequestedKey } from '../../../repository/manifests.ts';
 import { describeNote } from '../../../repository/notes.ts';
 import { adaptToDecoding } from '../../../workflows/new-values/decoded-values.ts';
 import { adaptToFlux, secretsOf } from '../../../workflows/new-values/substituted-values.ts';
@@ -40,7 +39,7 @@ import { type ProposalContext, requireProposalServices } from '../../../workflow
 import { qualifiedTarget } from '../../../workflows/proposals/views.ts';
 import { plannedWrite } from '../apply/write-values.ts';
 import { planDatabaseUser, userForNewPassword } from './database-user.ts';
-import { isRepeatedRequest, withExistingValues } from './repeated-request.ts';
+import { isRepeatedRequest, type RepeatableRequest, withExistingValues } from './repeated-request.ts';
 import { readBase } from './repository.ts';
 import { type Facts, stateForChange } from './state.ts';
 
@@ -82,12 +81,7 @@ export async function planAddition(
   if (!isRepeated) assertNoneExists(keys, existing, where, request.target);
   if (keys.some((name) => name.includes('.')))
     assertNoneHidesNested(await existingKeys(vault, path, call), keys, `adding to ${request.target}`);
-  assertNotAwaitingValue(keys, await approvedValues(context, call), {
-    target,
-    path,
-    view: context.view,
-    fleet: context.fleet,
-  });
+  await assertNotAwaitingValue(context, { target, path, sources });
   const plan = await planManifest(context, base.snapshot, { secret, target, path, sources, existing });
   const login = await userForNewPassword(context, request.database, { target, path, keys });
   const all = login === undefined ? plan : await planDatabaseUser(context, base.snapshot, login, plan);
@@ -113,6 +107,11 @@ export async function planAddition(
   return isRepeated ? withExistingValues(state) : state;
 }
 
+export function requestedKeysOf(sources: readonly ValueSource[]): readonly RequestedKey[] {
+  const entered = userProvidedNames(sources);
+  return keyNamesOf(sources).map((key) => ({ key, isValuePending: entered.includes(key) }));
+}
+
 interface Addition {
   readonly secret: SyncedSecret;
   readonly target: PlainObjectName;
@@ -126,16 +125,13 @@ interface Addition {
 async function planManifest(
   context: ProposalContext,
   snapshot: RepositorySnapshot,
-  { secret, target, path, sources, existing }: Addition,
+  addition: Addition,
 ): Promise<ManifestChange> {
+  const { secret, target, path, sources, existing } = addition;
   const { vault } = context;
   const gitops = requireProposalServices(context.gitops);
   const [keys, userProvided] = [keyNamesOf(sources), userProvidedNames(sources)];
-  const requested = keys.map((key) => ({
-    key,
-    isValuePending: userProvided.includes(key),
-  }));
-  const isAwaited = userProvided.length === 0 && awaitsKeys(context, secret, { path, keys, existing });
+  const isAwaited = userProvided.length === 0 && awaitsKeys(context, addition);
   const defined = isAwaited
     ? await gitops.manifests.find(snapshot, { kind: 'ExternalSecret', target })
     : undefined;
@@ -144,7 +140,7 @@ async function planManifest(
       ? await gitops.manifests.addKeys(snapshot, {
           target,
           path,
-          keys: requested,
+          keys: requestedKeysOf(sources),
           existing: await keysRead(context, secret),
         })
       : { files: [], notes: [], object: defined };
@@ -167,13 +163,9 @@ async function planManifest(
  */
 function awaitsKeys(
   { permissions, actor }: ProposalContext,
-  secret: SyncedSecret,
-  {
-    path,
-    keys,
-    existing,
-  }: { readonly path: VaultPath } & Readonly<Record<'keys' | 'existing', readonly KeyName[]>>,
+  { secret, path, sources, existing }: Addition,
 ): boolean {
+  const keys = keyNamesOf(sources);
   const { reads, templateInputs, templateKeys } = secret;
   if (!reads.some((read) => read.path === path && read.how === 'extract' && read.selector === undefined))
     return false;
@@ -257,18 +249,13 @@ function assertNoneExists(
  * Refuses to generate a value for a key that is waiting for a person to enter one. Threat: the key was approved with
  * an entered value, but someone else has a value generated for it, and the bot then reports that value as entered.
  */
-export function assertNotAwaitingValue(
-  keys: readonly KeyName[],
-  approved: readonly ApprovedKeys[],
-  {
-    target,
-    path,
-    view,
-    fleet,
-  }: { readonly target: PlainObjectName; readonly path: VaultPath } & Pick<ProposalContext, 'view' | 'fleet'>,
-): void {
-  for (const each of approved) {
-    const awaited = keys.filter((name) => each.names.includes(name));
+export async function assertNotAwaitingValue(
+  context: Pick<ProposalContext, 'view' | 'fleet' | 'call' | 'gitops' | 'gitHost'>,
+  { target, path, sources }: RepeatableRequest,
+): Promise<void> {
+  const { view, fleet, call } = context;
+  for (const each of await approvedValues(context, call)) {
+    const awaited = keyNamesOf(sources).filter((name) => each.names.includes(name));
     if (awaited.length > 0 && (each.target === formatObjectName(target) || each.path === path))
       throw valueMissing(qualifiedTarget({ fleet }, { view }, each.target), awaited);
   }

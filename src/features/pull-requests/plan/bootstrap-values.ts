@@ -84,7 +84,7 @@ export function bootstrapValueHandler(options: BootstrapValueOptions): ValueHand
   return async ({ request, values }, call) => {
     const { actor, requestId, replyTo } = request;
     const asked = parseStored(NewSecretRequest, request.state);
-    const state = await planNewSecret({ ...options, actor, call, requestId }, asked, values);
+    const { state } = await planNewSecret({ ...options, actor, call, requestId }, asked, values);
     const { progress } = state;
     const answered: AnsweredRequest = {
       subject: proposalSubject(progress),

@@ -26,7 +26,7 @@ import {
 import type { Note } from '../../../repository/notes.ts';
 import type { ProposalContext, ProposalServices } from '../../../workflows/proposals/services.ts';
 
-type CollisionContext = Pick<
+export type CollisionContext = Pick<
   ProposalContext,
   'actor' | 'call' | 'permissions' | 'cluster' | 'secretSync' | 'workloads' | 'certificates'
 >;

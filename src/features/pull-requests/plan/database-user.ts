@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { assertReaderEditable } from '../../../changes/checks/edit-checks.ts';
 import { commandExample, say, suggest, type Wording } from '../../../core/cards/message.ts';
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { amendError, ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import {
   formatObjectName,
   type KeyName,
@@ -22,7 +22,7 @@ import type { ManifestChange, RepositorySnapshot } from '../../../repository/man
 import { type ProposalContext, requireProposalServices } from '../../../workflows/proposals/services.ts';
 import { keyTemplate } from '../manifests/build-external-secret.ts';
 import { withPlanned } from '../manifests/plan/planned-snapshot.ts';
-import { assertNameIsFree, assertSecretIsFree } from './collisions.ts';
+import { assertNameIsFree, assertSecretIsFree, type CollisionContext } from './collisions.ts';
 
 /**
  * A user name that CloudNativePG can manage. Threat: CloudNativePG rejects a Cluster with a reserved name, which
@@ -48,18 +48,7 @@ export interface PlannedUser {
   readonly existing: ReadonlyMap<string, readonly KeyName[]>;
 }
 
-type DatabaseUserContext = Pick<
-  ProposalContext,
-  | 'gitops'
-  | 'permissions'
-  | 'actor'
-  | 'cluster'
-  | 'secretSync'
-  | 'workloads'
-  | 'databases'
-  | 'certificates'
-  | 'call'
->;
+export type DatabaseUserContext = CollisionContext & Pick<ProposalContext, 'gitops' | 'databases'>;
 
 /**
  * Plans the changes that let a database operator set a user's password: the label and keys that the Secret needs, and
@@ -154,7 +143,6 @@ function manualEditError(
   { target, made }: Reader,
   known: SyncedSecret | undefined,
 ): ChatelaineError {
-  const { code, activity, problem, state } = error;
   const secretKey = known?.reads.find((read) => read.path === path && read.property === key)?.secretKey;
   const expression = keyTemplate(secretKey ?? key);
   const password = error instanceof HelmRefusal ? escapeSnippet(expression) : expression;
@@ -164,11 +152,7 @@ function manualEditError(
   const inCluster = isDeclared
     ? ''
     : `. Then add this to spec.managed.roles in Cluster ${formatObjectName(database)}: \`${role}\``;
-  return new ChatelaineError({
-    code,
-    activity,
-    problem,
-    state,
+  return amendError(error, {
     next: `In your own pull request, add this to spec.target in ExternalSecret ${formatObjectName(target)}: \`${template}\`${inCluster}.`,
   });
 }

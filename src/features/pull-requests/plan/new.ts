@@ -33,6 +33,7 @@ import {
 } from '../../../workflows/proposals/services.ts';
 import { plannedWrite, withKeys } from '../apply/write-values.ts';
 import { destroyCommand } from '../cards.ts';
+import { requestedKeysOf } from './addition.ts';
 import { assertCanDecrypt } from './bootstrap-support.ts';
 import {
   assertNameIsFree,
@@ -41,7 +42,12 @@ import {
   assertSecretIsFree,
   overwriteWarnings,
 } from './collisions.ts';
-import { type PlannedUser, planDatabaseUser, userForNewPassword } from './database-user.ts';
+import {
+  type DatabaseUserContext,
+  type PlannedUser,
+  planDatabaseUser,
+  userForNewPassword,
+} from './database-user.ts';
 import { doubtsAbout, type Guess } from './doubts.ts';
 import { chooseNewPath } from './new-path.ts';
 import { isRepeatedRequest, type RepeatableRequest, withExistingValues } from './repeated-request.ts';
@@ -52,17 +58,9 @@ import { type Facts, stateForChange } from './state.ts';
 /**
  * Plans a new secret from the current state of Git, Vault and the cluster, without changing anything. Throws if the
  * secret can't be proposed. For an encrypted file, `provided` must contain the values that a person enters.
+ * Also returns where the secret would go, if the bot isn't sure and the user hasn't said.
  */
 export async function planNewSecret(
-  context: PlanningContext,
-  request: NewSecretRequest,
-  provided?: SecretValues,
-): Promise<ProposeState> {
-  return (await planWithGuess(context, request, provided)).state;
-}
-
-/** Like `planNewSecret`. Also returns where the secret would go, if the bot isn't sure and the user hasn't said. */
-export async function planWithGuess(
   context: PlanningContext,
   request: NewSecretRequest,
   provided?: SecretValues,
@@ -149,27 +147,11 @@ function siblingsOf(
     : [];
 }
 
-export type PlanningContext = Pick<
-  ProposalContext,
-  | 'actor'
-  | 'call'
-  | 'requestId'
-  | 'permissions'
-  | 'vault'
-  | 'worker'
-  | 'cluster'
-  | 'addNote'
-  | 'operations'
-  | 'secretSync'
-  | 'workloads'
-  | 'databases'
-  | 'deployer'
-  | 'certificates'
-  | 'gitHost'
-  | 'gitops'
-  | 'view'
-  | 'fleet'
->;
+export type PlanningContext = DatabaseUserContext &
+  Pick<
+    ProposalContext,
+    'requestId' | 'vault' | 'view' | 'worker' | 'addNote' | 'operations' | 'deployer' | 'gitHost' | 'fleet'
+  >;
 
 /**
  * Plans with random placeholder values, which are then discarded. An invalid request is therefore refused before a
@@ -182,7 +164,7 @@ export async function previewNewSecret(
   const placeholders = userProvidedNames(request.sources).map(
     (name) => [name, new SecretValue(randomBytes(24).toString('base64url'))] as const,
   );
-  return planNewSecret(context, request, new Map(placeholders));
+  return (await planNewSecret(context, request, new Map(placeholders))).state;
 }
 
 const otherClusterAdvice =
@@ -253,11 +235,7 @@ function planFiles(
 ): Promise<ManifestChange> {
   const { category, sources, dnsNames, directory, store } = request;
   if (path !== undefined) {
-    const entered = userProvidedNames(sources);
-    const requested = keyNamesOf(sources).map((key) => ({
-      key,
-      isValuePending: entered.includes(key),
-    }));
+    const keys = requestedKeysOf(sources);
     return gitops.manifests.newExternalSecret(snapshot, {
       target,
       category,
@@ -265,11 +243,10 @@ function planFiles(
       store,
       siblings,
       path,
-      keys: requested,
+      keys,
     });
   }
-  if (newValues !== undefined)
-    return planEncryptedFile(gitops, snapshot, { target, values: newValues.values });
+  if (newValues !== undefined) return planEncryptedFile(gitops, snapshot, target, newValues.values);
   return gitops.manifests.newCertificate(snapshot, {
     target,
     category,
@@ -287,12 +264,9 @@ const rulesFile = '.sops.yaml';
 export async function planEncryptedFile(
   { manifests, encrypter }: Pick<ProposalServices, 'manifests' | 'encrypter'>,
   snapshot: RepositorySnapshot,
-  request: {
-    readonly target: PlainObjectName;
-    readonly values: SecretValues;
-  },
+  target: PlainObjectName,
+  values: SecretValues,
 ): Promise<ManifestChange> {
-  const { target, values } = request;
   const text = await snapshot.repository.readFile(rulesFile);
   if (text === undefined) throw noSopsRules();
   return manifests.newEncryptedSecret(snapshot, {

@@ -87,45 +87,27 @@ export function snapshotAt(
   call: Call,
 ): RepositorySnapshot {
   let requested: Promise<[Deployments, GitBranch]> | undefined;
-  const read = async () => {
+  const ask = async <T>(question: (deployments: Deployments, base: GitBranch) => T): Promise<T> => {
     requested ??= Promise.all([deployer.deployments(call), baseBranch(host, call)]);
-    const [deployments, base] = await requested;
-    return { deployments, base };
+    return question(...(await requested));
   };
   return {
     repository: repositoryReader(host, commit, call),
     async covering(path) {
-      const { deployments, base } = await read();
-      const coverage = deployments.coverageOf({ ...base, path });
+      const coverage = await ask((all, base) => all.coverageOf({ ...base, path }));
       return coverage.state === 'covered' ? coverage.unit : undefined;
     },
     async whyUncovered(path) {
-      const { deployments, base } = await read();
-      const coverage = deployments.coverageOf({ ...base, path });
+      const coverage = await ask((all, base) => all.coverageOf({ ...base, path }));
       return coverage.state === 'covered' ? undefined : coverage.why;
     },
-    async deployedElsewhere(path) {
-      const { deployments, base } = await read();
-      return deployments.deployedElsewhere?.({ ...base, path }) ?? [];
-    },
-    async units() {
-      const { deployments, base } = await read();
-      return deployments.unitsFollowing(base);
-    },
-    async hasUnit(unit) {
-      return (await read()).deployments.hasUnit(unit);
-    },
-    async buildersOf(path) {
-      const { deployments, base } = await read();
-      return deployments.unitsBuilding({ ...base, path }).map(({ id }) => formatObjectName(id));
-    },
-    async neededBy(secret, which) {
-      return (await read()).deployments.usersOfSecret(secret, which);
-    },
-    async appliedBy(object) {
-      const { deployments, base } = await read();
-      return deployments.applierOf(object, base);
-    },
+    deployedElsewhere: (path) => ask((all, base) => all.deployedElsewhere?.({ ...base, path }) ?? []),
+    units: () => ask((all, base) => all.unitsFollowing(base)),
+    hasUnit: (unit) => ask((all) => all.hasUnit(unit)),
+    buildersOf: (path) =>
+      ask((all, base) => all.unitsBuilding({ ...base, path }).map(({ id }) => formatObjectName(id))),
+    neededBy: (secret, which) => ask((all) => all.usersOfSecret(secret, which)),
+    appliedBy: (object) => ask((all, base) => all.applierOf(object, base)),
   };
 }
 

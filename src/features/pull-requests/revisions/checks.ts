@@ -17,9 +17,8 @@ import {
 } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { Context, Operations, View } from '../../../engine/operation.ts';
-import { keyNamesOf, userProvidedNames, type ValueSource } from '../../../keys/values/sources.ts';
+import { userProvidedNames, type ValueSource } from '../../../keys/values/sources.ts';
 import type { RepositorySnapshot } from '../../../repository/manifests.ts';
-import { approvedValues } from '../../../workflows/proposals/approved-values.ts';
 import type { ProposalRecord } from '../../../workflows/proposals/proposal.ts';
 import type { ProposalServices } from '../../../workflows/proposals/services.ts';
 import { assertNotAwaitingValue } from '../plan/addition.ts';
@@ -95,11 +94,7 @@ export async function checkWrite(context: RevisionContext, write: EditedWrite): 
   if (userProvidedNames(sources).some((name) => !write.added.includes(name)))
     permissions.require(actor, 'set', { namespace });
   assertIssuedKeysEntered(context, path, { target: formatFullName(context.view, target), sources });
-  assertNotAwaitingValue(keyNamesOf(sources), await approvedValues(context, call), {
-    ...context,
-    target,
-    path,
-  });
+  await assertNotAwaitingValue(context, write);
   const exists = await checkExistingPath(context, write);
   if (exists || origin === 'own') await assertCanAdd(context, write.secret, path);
   return exists;

@@ -271,7 +271,7 @@ export function emptyValueNotes(
  * Removes a key from the Secret, if the file mentions it. Throws manifest-not-editable (for example, if a template
  * combines the key with others), or manifest-refused if it is the last key.
  */
-export function removeVaultKey(text: string, target: EditTarget, key: string): EditResult {
+export function removeVaultKey(text: string, target: EditTarget, { key }: RequestedKey): EditResult {
   const { spec } = openObject(text, target);
   const keys = mapsIn(spec['data'])
     .filter((each) => readsVaultKey(each, target, key))

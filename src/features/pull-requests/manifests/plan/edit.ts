@@ -18,7 +18,7 @@ import { checkRequestedKeys, dataEntry, keyTemplate } from '../build-external-se
 import { withChartVersion } from '../chart-version.ts';
 import { withStoreFor } from '../choose-store.ts';
 import { addDatabaseUser, addRole } from '../edit/database-user.ts';
-import { addKey, type EditResult, type EditTarget, removeVaultKey } from '../edit/external-secret.ts';
+import { addKey, type EditResult, type EditTarget } from '../edit/external-secret.ts';
 import { convertToUserPair } from '../edit/user-pair.ts';
 import type { LocatedObject } from '../find-object.ts';
 import { type LocatedManifest, locateUnshared, plannedObject } from '../locate.ts';
@@ -56,7 +56,7 @@ function withSnippet(
 
 type KeyEdit = (text: string, target: EditTarget, requested: KeyChange['keys'][number]) => EditResult;
 
-async function planKeyEdits(
+export async function planKeyEdits(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
   change: KeyChange,
@@ -74,16 +74,13 @@ async function planKeyEdits(
     }, before),
   );
   const files = text === file.text ? [] : [{ path: file.path, text }];
-  const allNotes =
-    files.length === 0
-      ? notes
-      : [
-          ...notes,
-          ...(await otherClusterNotes(snapshot, file.path, survey)),
-          ...blockedKustomizationNotes(survey, change.keys),
-        ];
+  if (files.length > 0)
+    notes.push(
+      ...(await otherClusterNotes(snapshot, file.path, survey)),
+      ...blockedKustomizationNotes(survey, change.keys),
+    );
   const object = plannedObject(survey, found, 'ExternalSecret', change.target);
-  return withChartVersion(survey, file.isInChart, { files, notes: allNotes, object });
+  return withChartVersion(survey, file.isInChart, { files, notes, object });
 }
 
 /** Returns the file's text after an edit. In a Helm chart, the edit sees the text without Helm's escapes. */
@@ -123,13 +120,11 @@ export async function planAdoptedPassword(
 ): Promise<ManifestChange> {
   const { survey, found, target } = await locateToEdit(settings, snapshot, request);
   const object = plannedObject(survey, found, 'ExternalSecret', request.target);
-  const texts = new Map([[found.file.path, found.file.text]]);
-  const before = new Map(texts);
+  const before = new Map([[found.file.path, found.file.text]]);
+  const texts = new Map([
+    [found.file.path, editFile(found, (text) => addDatabaseUser(text, target, request))],
+  ]);
   let inChart = found.file.isInChart ? survey : undefined;
-  texts.set(
-    found.file.path,
-    editFile(found, (text) => addDatabaseUser(text, target, request)),
-  );
   if (request.cluster !== undefined) {
     // Search next to the ExternalSecret first, because many apps keep their own Cluster there.
     const name = { kind: 'Cluster' as const, target: request.cluster, path: found.file.path };
@@ -168,16 +163,6 @@ export async function planUserPair(
     notes: await otherClusterNotes(snapshot, path, survey),
     object: plannedObject(survey, found, 'ExternalSecret', request.target),
   });
-}
-
-export function planRemovedKeys(
-  settings: ManifestSettings,
-  snapshot: RepositorySnapshot,
-  change: KeyChange,
-): Promise<ManifestChange> {
-  return planKeyEdits(settings, snapshot, change, (text, target, { key }) =>
-    removeVaultKey(text, target, key),
-  );
 }
 
 /**

@@ -199,24 +199,19 @@ export async function planEncryptedSecret(
   snapshot: RepositorySnapshot,
   request: NewEncryptedSecret,
 ): Promise<ManifestChange> {
+  const { target } = request;
   const { survey, path, notes: placeNotes } = await choosePlacement(settings, snapshot, request);
   checkDecryption(survey, path);
-  checkNameIsFree(survey, 'Secret', request.target, request.target.name);
+  checkNameIsFree(survey, 'Secret', target, target.name);
   const substituted = survey.covering?.substitute !== undefined;
-  const text = await request.encrypted(path, { ...metadataFor(survey, request.target), substituted });
-  const notes = checkEncrypted({ path, text }, request.target, substituted);
+  const text = await request.encrypted(path, { ...metadataFor(survey, target), substituted });
+  const notes = checkEncrypted({ path, text }, target, substituted);
   const isByHand = dirname(path) === bootstrapFolder && survey.covering === undefined;
   const listing = isByHand ? { files: [], notes: [] } : listFile(survey, path);
   return {
     files: [{ path, text }, ...listing.files],
     notes: [...placeNotes, ...notes, ...listing.notes],
-    object: {
-      kind: 'Secret',
-      target: request.target,
-      path,
-      secret: request.target.name,
-      builtBy: survey.covering?.id,
-    },
+    object: { kind: 'Secret', target, path, secret: target.name, builtBy: survey.covering?.id },
   };
 }
 
@@ -248,24 +243,20 @@ export async function planCertificate(
   snapshot: RepositorySnapshot,
   request: NewCertificate,
 ): Promise<ManifestChange> {
-  checkDnsNames(request.dnsNames);
+  const { target, dnsNames } = request;
+  checkDnsNames(dnsNames);
   const issuer = request.issuer ?? settings.issuer;
-  if (issuer === undefined) throw noIssuer(request.target);
+  if (issuer === undefined) throw noIssuer(target);
   const placement = await choosePlacement(settings, snapshot, request);
-  const { name } = request.target;
+  const { name } = target;
   const secret = name.endsWith('-tls') ? name : `${name}-tls`;
-  checkNameIsFree(placement.survey, 'Certificate', request.target, secret);
-  const parts = {
-    ...metadataFor(placement.survey, request.target),
-    secret,
-    dnsNames: request.dnsNames,
-    issuer,
-  };
+  checkNameIsFree(placement.survey, 'Certificate', target, secret);
+  const parts = { ...metadataFor(placement.survey, target), secret, dnsNames, issuer };
   const manifest = await checkAgainstCluster(buildCertificate(parts), schemaOf);
   const neighbours = await findNeighbours(snapshot, placement.survey, {
     kind: 'Certificate',
     template: settings.paths[request.category],
-    target: request.target,
+    target,
   });
   return planFile('Certificate', placement, { manifest, neighbours, secret, request });
 }

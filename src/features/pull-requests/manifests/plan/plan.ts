@@ -5,10 +5,11 @@ import { encryptionProblem } from '../../../../repository/check-encrypted.ts';
 import type { ManifestSettings, Manifests } from '../../../../repository/manifests.ts';
 import { findReferences } from '../../../../repository/references.ts';
 import { describeProposal } from '../describe.ts';
+import { removeVaultKey } from '../edit/external-secret.ts';
 import { warnIfGenerated } from '../generated.ts';
 import { findManifest } from '../locate.ts';
 import { draftExternalSecret, draftKeys } from './draft.ts';
-import { planAddedKeys, planAdoptedPassword, planRemovedKeys, planUserPair } from './edit.ts';
+import { planAddedKeys, planAdoptedPassword, planKeyEdits, planUserPair } from './edit.ts';
 import { planCertificate, planEncryptedSecret, planExternalSecret, planWrittenFile } from './new.ts';
 import { isNamespaceCreated } from './new-namespace.ts';
 import { planRemovedObject } from './removal.ts';
@@ -23,7 +24,7 @@ export function createManifests(settings: ManifestSettings, schemaOf: FetchSchem
     addKeys: (snapshot, change) =>
       warnIfGenerated(snapshot.repository, planAddedKeys(settings, snapshot, change)),
     removeKeys: (snapshot, change) =>
-      warnIfGenerated(snapshot.repository, planRemovedKeys(settings, snapshot, change)),
+      warnIfGenerated(snapshot.repository, planKeyEdits(settings, snapshot, change, removeVaultKey)),
     adoptPassword: (snapshot, request) =>
       warnIfGenerated(snapshot.repository, planAdoptedPassword(settings, snapshot, request)),
     convertToUserPair: (snapshot, request) =>

@@ -64,7 +64,7 @@ export async function readApproval(
   source: ApprovalSource,
   call: Call,
 ): Promise<ApprovalStatus> {
-  const { proposal, requester, people } = source;
+  const { proposal } = source;
   const { bot } = await host.info(call);
   // The caller has already read the head commit. If someone pushes before the reviews are read, the result describes
   // that earlier commit. An approval can never be credited to the newly pushed commit.
@@ -76,13 +76,7 @@ export async function readApproval(
           ...(await approvalByMerge(host, source, call)),
         ]
       : [];
-  return evaluateApproval({
-    requester,
-    people,
-    bot,
-    proposal,
-    reviews: [...reviews, ...later],
-  });
+  return evaluateApproval({ ...source, bot, reviews: [...reviews, ...later] });
 }
 
 /**
@@ -140,17 +134,11 @@ export function evaluateApproval(approval: Approval): ApprovalStatus {
   const latest = latestReviews(approval.reviews).filter(({ verdict }) => verdict === 'approved');
   const attributed = latest.map((review) => ({ review, account: ownersOfAccount(review.by, approval) }));
   const atHead = attributed.filter(({ review }) => review.commit === approval.proposal.head);
-  if (
-    haveEnoughPeople(
-      atHead.map(({ account }) => account.owners).filter((owners) => owners.length > 0),
-      peopleNeeded,
-    )
-  ) {
-    const counted = atHead.filter(({ account }) => account.owners.length > 0);
-    return {
-      ...status('success', `approved by ${counted.map(({ review }) => review.by).join(' and ')}`),
-      approvers: counted.map(({ account }) => account.owners),
-    };
+  const counted = atHead.filter(({ account }) => account.owners.length > 0);
+  const approvers = counted.map(({ account }) => account.owners);
+  if (haveEnoughPeople(approvers, peopleNeeded)) {
+    const logins = counted.map(({ review }) => review.by).join(' and ');
+    return { ...status('success', `approved by ${logins}`), approvers };
   }
   if (peopleNeeded === 1 && attributed.length === 0)
     return { ...status('pending', notReviewed), isUnreviewed: true };

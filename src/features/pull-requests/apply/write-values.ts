@@ -56,7 +56,7 @@ export async function writeApproved(context: ApplyContext, random: Random): Prom
   context.permissions.require(context.actor, 'propose', { namespace: object.namespace, path });
   if (write.state === 'waiting') await reportEntered(context, path);
   const generated = generatedSources(sources);
-  if (generated.length > 0) await writeGenerated(context, { path, generated, random });
+  if (generated.length > 0) await writeGenerated(context, path, generated, random);
 }
 
 /**
@@ -119,15 +119,11 @@ function withMissing(
   return progressStep('failed', `${first}no value was entered for ${missing.join(', ')}`);
 }
 
-interface GeneratedValues {
-  readonly path: VaultPath;
-  readonly generated: readonly ValueSource[];
-  readonly random: Random;
-}
-
 async function writeGenerated(
   context: ApplyContext,
-  { path, generated, random }: GeneratedValues,
+  path: VaultPath,
+  generated: readonly ValueSource[],
+  random: Random,
 ): Promise<void> {
   const { target, where = path, change } = context.state.progress;
   // Wait for any operation on another key of this path.

@@ -4,7 +4,7 @@ import type { Card } from '../../../core/cards/card.ts';
 import { errorLines } from '../../../core/cards/error-card.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { ProposeState } from '../../../workflows/proposals/proposal.ts';
-import { approverLines, describeProposed, proposalCard } from '../cards.ts';
+import { approverLines, describeProposed, proposalCard, pullRequestLinks } from '../cards.ts';
 import { editCard } from '../edit-cards.ts';
 import { waitingCard } from '../watch/waiting-cards.ts';
 
@@ -28,12 +28,11 @@ export function lastingCard(state: ProposeState): Card {
   // For a manual edit without a pull request, keep showing the commands, because the person still needs them to edit
   // the file.
   if (progress.proposal === undefined) return editCard(state, { expires: state.expires });
-  const { number, url } = progress.proposal;
   return {
     state: 'info',
-    title: `${describeProposed(progress)}: pull request #${number} was opened`,
+    title: `${describeProposed(progress)}: pull request #${progress.proposal.number} was opened`,
     lines: ['Follow its progress in the pull request. The outcome will be posted in this thread.'],
-    links: [{ label: `Open pull request #${number}`, url }],
+    links: pullRequestLinks(progress),
   };
 }
 

@@ -79,15 +79,9 @@ export function proposeOperation(gitops: ProposalServices | undefined): Deliveri
     check: checkProposer,
     lastingCard,
     steps: [
-      { name: 'commit', run: undoOnFailure((context) => push(context, requireProposalServices(gitops))) },
-      {
-        name: 'open',
-        run: undoOnFailure((context) => openPullRequest(context, requireProposalServices(gitops))),
-      },
-      {
-        name: 'hand-on',
-        run: undoOnFailure((context) => handOver(context, requireProposalServices(gitops))),
-      },
+      { name: 'commit', run: undoOnFailure(push, gitops) },
+      { name: 'open', run: undoOnFailure(openPullRequest, gitops) },
+      { name: 'hand-on', run: undoOnFailure(handOver, gitops) },
     ],
   });
 }
@@ -96,10 +90,16 @@ export function proposeOperation(gitops: ProposalServices | undefined): Deliveri
  * Deletes a failed proposal's branch before reporting the failure. The error is saved first, so that a bot pod that
  * takes over finishes the cleanup instead of proposing again.
  */
-function undoOnFailure(step: (context: StepContext<ProposeState>) => Promise<void>) {
+function undoOnFailure(
+  step: (context: StepContext<ProposeState>, gitops: ProposalServices) => Promise<void>,
+  gitops: ProposalServices | undefined,
+) {
   return async (context: StepContext<ProposeState>): Promise<void> => {
     try {
-      if (context.state.failed === undefined) await unlessTakenOverTooOften(context, step);
+      if (context.state.failed === undefined) {
+        assertFewTakeOvers(context);
+        await step(context, requireProposalServices(gitops));
+      }
     } catch (error) {
       if (!isRecoverableOrFrozen(error, context.call)) throw error;
       await context.save({ failed: toStoredError(error) });
@@ -111,16 +111,13 @@ function undoOnFailure(step: (context: StepContext<ProposeState>) => Promise<voi
 }
 
 /**
- * Runs a step, or throws if other pods have taken over the operation too often. The limit is half of `maxTakeOvers`,
+ * Throws if other pods have taken over the operation too often. The limit is half of `maxTakeOvers`,
  * at which the engine abandons an operation, so that some attempts are left for deleting the branch. It doesn't apply
  * once the pull request is open.
  */
-function unlessTakenOverTooOften(
-  context: StepContext<ProposeState>,
-  step: (context: StepContext<ProposeState>) => Promise<void>,
-): Promise<void> {
+function assertFewTakeOvers({ takenOver, state }: StepContext<ProposeState>): void {
   const limit = maxTakeOvers / 2;
-  if (context.takenOver <= limit || context.state.progress.proposal !== undefined) return step(context);
+  if (takenOver <= limit || state.progress.proposal !== undefined) return;
   throw new ChatelaineError(takenOverTooOften(limit));
 }
 

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
-import { ChatelaineError, isTransient } from '../../../core/errors.ts';
+import { amendError, isTransient } from '../../../core/errors.ts';
 import { RepoPath } from '../../../core/names/git.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
 import { type CommitId, Namespace, ResourceName, type VaultPath } from '../../../core/names/names.ts';
@@ -83,13 +83,8 @@ async function followPull(
 /** After the merge, the cluster no longer shows that a name was taken, so the earlier finding stands. */
 function assertNoKnownCollision({ revised }: ProposalRecord, { head, mergeCommit }: Proposal): void {
   if (revised?.isTaken !== true || ![head, mergeCommit].includes(revised.commit)) return;
-  throw new ChatelaineError({
-    code: 'manifest-exists',
-    activity: 'reading the edited pull request',
-    problem: revised.problem ?? 'the new name is taken',
-    state: 'Nothing was written to Vault.',
-    next: 'Choose another name.',
-  });
+  const error = unclearEdit(revised.problem ?? 'the new name is taken');
+  throw amendError(error, { code: 'manifest-exists', next: 'Choose another name.' });
 }
 
 /** Threat: an approval covers the head commit, but the merge commit can have different content. */
@@ -277,15 +272,8 @@ function previewEdit(
   const before = isOnBaseBranch(edit)
     ? secretSync.previewSecret(names.target, found.before?.spec)
     : undefined;
-  return (
-    secret && {
-      secret,
-      spec,
-      before,
-      drafted: found.isPlanned ? record.progress.properties : [],
-      plannedPath,
-    }
-  );
+  const drafted = found.isPlanned ? record.progress.properties : [];
+  return secret && { secret, spec, before, drafted, plannedPath };
 }
 
 function originOf(

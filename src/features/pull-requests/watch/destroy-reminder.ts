@@ -15,6 +15,7 @@ import type { Operations } from '../../../engine/operation.ts';
 import type { StoredRecord } from '../../../engine/records/records.ts';
 import { DeletedPath, type DeletedPaths } from '../../../workflows/proposals/deleted-paths.ts';
 import { destroyCommand } from '../cards.ts';
+import { ignoreRefusal } from './messages.ts';
 
 export interface DeletedPathOptions {
   readonly deletedPaths: DeletedPaths;
@@ -64,11 +65,7 @@ async function remindOrForget(
 ): Promise<void> {
   const { record } = stored;
   const vault = record.view === undefined ? main : vaultOf?.(record.view);
-  // Retrying can't help if Slack refuses the message, for example because the channel is gone.
-  const show = (card: Card) =>
-    surface.show(record.replyTo, card, call).catch((error: unknown) => {
-      if (!isKnownError(error, 'slack-refused')) throw error;
-    });
+  const show = (card: Card) => surface.show(record.replyTo, card, call).catch(ignoreRefusal);
   if (vault === undefined) await show(uncheckedCard(record));
   else if (await isStillDeleted(vault, record, call)) {
     const permit = await operations.permitDeletion(record.path, record.view, call);

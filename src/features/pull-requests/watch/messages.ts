@@ -122,7 +122,7 @@ export class ProposalMessages {
 }
 
 /** Ignores the error if Slack refuses a message, for example because the channel is gone. Retrying wouldn't help. */
-function ignoreRefusal(error: unknown): void {
+export function ignoreRefusal(error: unknown): void {
   if (!isKnownError(error, 'slack-refused')) throw error;
 }
 

@@ -14,15 +14,13 @@ type KeyDelivery = 'yes' | 'no' | { readonly unknown: Reason };
  * show that, because Flux applies a chart's Kustomization before it upgrades the HelmRelease.
  */
 export async function checkAddedKeys(
-  { state, secretSync, vault }: Pick<ApplyContext, 'state' | 'secretSync' | 'vault'>,
+  context: ApplyContext,
   secret: SyncedSecret,
   call: Call,
 ): Promise<KeyDelivery> {
-  const { progress, path } = state;
-  const follow = (keys: readonly string[]): Promise<KeyDelivery> =>
-    followKeys({ state, secretSync, vault }, secret, keys, call);
+  const { progress, path } = context.state;
   // A person may have edited the manifest in any way, for example so that a later entry overrides a key.
-  if (progress.revision !== undefined) return follow(progress.properties);
+  if (progress.revision !== undefined) return followKeys(context, secret, progress.properties, call);
   // Without a pull request, the ExternalSecret didn't have to change.
   if (progress.change !== 'add' || progress.proposal === undefined || path === undefined) return 'yes';
   const reads = secret.reads.filter((read) => read.path === path);
@@ -35,11 +33,11 @@ export async function checkAddedKeys(
   if (unnamed.some((key) => templateKeys?.includes(key) === false)) return 'no';
   // The caller checks a template whose inputs are known. For any other, follow each key through the rewrites.
   if (templateKeys !== undefined && template !== undefined) return 'yes';
-  return follow(unnamed);
+  return followKeys(context, secret, unnamed, call);
 }
 
 async function followKeys(
-  { state: { path }, secretSync, vault }: Pick<ApplyContext, 'state' | 'secretSync' | 'vault'>,
+  { state: { path }, secretSync, vault }: ApplyContext,
   secret: SyncedSecret,
   keys: readonly string[],
   call: Call,

@@ -15,6 +15,7 @@ import { chosenLocations, FirstValuesRequest, tokenOfKeys } from '../../workflow
 import { approvedValues } from '../../workflows/proposals/approved-values.ts';
 import { maySeePath } from '../unread-paths/exports.ts';
 import { findCrowds, findWaitingApps, hasNeverSynced } from './apps.ts';
+import { cannotProvide } from './errors.ts';
 import { isInSummary } from './messages/record.ts';
 import { oldNameQuestion, withFormerAdvice } from './move-in/cards.ts';
 import { describeSimilarPaths, findFormerPaths, lacksOf, withFormerPaths } from './move-in/former-paths.ts';
@@ -254,11 +255,9 @@ export async function firstValuesForm(
 }
 
 function nothingMissing(target: string): ChatelaineError {
-  return new ChatelaineError({
+  return cannotProvide(target, {
     code: 'no-such-property',
-    activity: `providing the values of ${target}`,
     problem: `Chatelaine found no missing key for ${target}`,
-    state: 'Nothing was changed.',
     next: say`To add a key, run ${suggest('secret new', { target, category: 'application' })}.`,
   });
 }

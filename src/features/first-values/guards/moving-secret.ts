@@ -1,7 +1,6 @@
 /** The guard against a restart of pods that may have the only copy of a Secret whose values Vault still lacks. */
 
 import type { Call } from '../../../core/async/call.ts';
-import { botCommand } from '../../../core/cards/bot-command.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
 import { formatObjectName, type ObjectName } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
@@ -16,6 +15,7 @@ import {
   unchecked,
 } from '../../../workflows/gate/guard.ts';
 import { findSign, secretOf } from '../move-in/signs.ts';
+import { copyValuesAction } from '../offer/cards.ts';
 import { findNeeds } from '../offer/needs.ts';
 
 /** A restart affects all of a workload's Secrets, from any mount. */
@@ -66,10 +66,6 @@ function findingOf(
   const finding = { code: 'restarts-moving-app', subject: formatFullName(view, secret) } as const;
   if (!permissions.allows(actor, 'read', { namespace: secret.namespace }))
     return { ...finding, names: ['a Secret in another namespace'] };
-  const command = botCommand('secret new', { target: formatFullName(view, reader), copy: true });
-  return {
-    ...finding,
-    names: [`the Secret ${formatObjectName(secret)}`],
-    instead: { label: 'Copy its values into Vault', command },
-  };
+  const instead = copyValuesAction({ target: formatFullName(view, reader) });
+  return { ...finding, names: [`the Secret ${formatObjectName(secret)}`], instead };
 }

@@ -1,6 +1,5 @@
 /** The guard against first values that would replace a Secret that didn't come from Vault. */
 
-import { botCommand } from '../../../core/cards/bot-command.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
 import { formatObjectName, type ObjectName } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
@@ -11,6 +10,7 @@ import type { FindingCode } from '../../../workflows/gate/rules.ts';
 import { isInMount } from '../../../workflows/proposals/views.ts';
 import { type FoundSign, findSign, type Sign, secretOf } from '../move-in/signs.ts';
 import { areUsedKeysStored } from '../move-in/stored-keys.ts';
+import { copyValuesAction } from '../offer/cards.ts';
 
 const codes: Readonly<Record<Sign, FindingCode>> = {
   'in-use': 'running-values',
@@ -96,12 +96,6 @@ async function inspectSecret(
     code,
     subject: formatFullName(context.view, each),
     names: [isVisible ? `the Secret ${formatObjectName(each)}` : 'a Secret in another namespace'],
-    instead:
-      target === undefined || sign === 'key-in-pods'
-        ? undefined
-        : {
-            label: 'Copy its values into Vault',
-            command: botCommand('secret new', { target, copy: true }),
-          },
+    instead: target === undefined || sign === 'key-in-pods' ? undefined : copyValuesAction({ target }),
   }));
 }

@@ -1,7 +1,7 @@
 /** The guard against new values in a mount that may only be empty because it hasn't been restored. */
 
 import { z } from 'zod';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { everything } from '../../../engine/permissions/freeze-scope.ts';
@@ -29,10 +29,7 @@ export const youngMount: Guard = async ({ creations }, context) => {
     ({ path, generated }) => generated.length > 0 && secretSync.readersOf(path).some(hasNeverSynced),
   );
   if (!isFirst) return [];
-  const unknown = (error: unknown): undefined => {
-    if (!isRecoverable(error, call)) throw error;
-    return undefined;
-  };
+  const unknown = fallBackTo(undefined, call);
   const isOld = await hasOldValue(context).catch(unknown);
   if (isOld) return [];
   const [entry, remembered = []] = await Promise.all([

@@ -1,6 +1,6 @@
 /** Follows leaked values back to the paths from which they were copied, which an app may read again. */
 
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { formatObjectName, type KeyName, namespaceOf, type VaultPath } from '../../../core/names/names.ts';
@@ -22,17 +22,11 @@ export async function findLeakedSources(
   const all = await mapConcurrently(leaks, 8, async (leak) => {
     const own = leak.view === undefined ? context : { ...context, ...context.fleet.viewOf(leak.view) };
     // The batch reports a path that it can't read.
-    const metadata = await own.vault.metadata(leak.path, own.call).catch(unlessRecoverable(own));
+    const metadata = await own.vault.metadata(leak.path, own.call).catch(fallBackTo(undefined, own.call));
     if (metadata === undefined) return [];
     return Promise.all(readCopySources(metadata).map((each) => inspect(own, leak, metadata, each)));
   });
   return all.flat(2);
-}
-
-function unlessRecoverable({ call }: Context): (error: unknown) => undefined {
-  return (error) => {
-    if (!isRecoverable(error, call)) throw error;
-  };
 }
 
 async function inspect(
@@ -66,7 +60,7 @@ async function findSharedKeys(
       .filter((key) => (keys.length === 0 || keys.includes(key)) && locations.get(key) !== 'not-secret')
       .filter((key) => isKept(copy, key, version) && isKept(original, key, sourceVersion));
   } catch (error) {
-    return isKnownError(error, 'vault-missing', 'vault-deleted') ? [] : unlessRecoverable(context)(error);
+    return isKnownError(error, 'vault-missing', 'vault-deleted') ? [] : fallBackTo(undefined, call)(error);
   }
 }
 
@@ -78,7 +72,7 @@ async function findAccess(
   const { permissions, actor, vault, call } = context;
   const stored = await lastReadersOf(context)
     .get(call)
-    .then((each) => (each?.rejected ? undefined : (each?.record ?? [])), unlessRecoverable(context));
+    .then((each) => (each?.rejected ? undefined : (each?.record ?? [])), fallBackTo(undefined, call));
   const readers = stored?.find((each) => each.path === path)?.readers ?? [];
   const maySee = maySeePath(context, { path, readers, areReadersUnknown: stored === undefined });
   // The to-do list shows a path to its target's namespace, so only a last reader may be the target.

@@ -188,6 +188,10 @@ function runningLines({ running }: Offer): readonly string[] {
   ];
 }
 
+export function copyValuesAction(args: OfferArguments): Action {
+  return { label: 'Copy its values into Vault', command: botCommand('secret new', { ...args, copy: true }) };
+}
+
 /** Copying comes first, unless someone has already copied, or has chosen other values. */
 function withCopyButton(
   { target, running }: Offer,
@@ -195,10 +199,7 @@ function withCopyButton(
   others: readonly Action[],
 ): readonly Action[] {
   if (running === undefined) return others;
-  const copy = {
-    label: 'Copy its values into Vault',
-    command: botCommand('secret new', { target, provide, into, copy: true }),
-  };
+  const copy = copyValuesAction({ target, provide, into });
   return running.isPartlyInVault || source.length > 0
     ? [...others, copy]
     : [{ ...copy, style: 'primary' }, ...others.map(({ style: _style, ...action }) => action)];
@@ -266,9 +267,7 @@ export function ownershipQuestion(
     ],
     actions: [
       { label: 'Status', command: botCommand('secret status', { target }) },
-      ...(isInCrowd
-        ? [{ label: 'Copy its values into Vault', command: botCommand('secret new', { target, copy: true }) }]
-        : []),
+      ...(isInCrowd ? [copyValuesAction({ target })] : []),
       { label: 'Yes, continue', command: botCommand('secret new', { ...args, checked: true }) },
     ],
   };

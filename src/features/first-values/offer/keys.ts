@@ -1,7 +1,6 @@
 /** Turns the answer for a missing key into its line of an offer. */
 
 import { z } from 'zod';
-import { ChatelaineError } from '../../../core/errors.ts';
 import { KeyName } from '../../../core/names/names.ts';
 import { isDatabaseLogin } from '../../../core/products/common-names.ts';
 import { findMentions, findProductByImage } from '../../../core/products/products.ts';
@@ -12,6 +11,7 @@ import type { Location } from '../../../keys/metadata/locations.ts';
 import { namesAnotherSystem } from '../../../keys/selection/named-like-login.ts';
 import { createRecipe, StoredRecipe, type ValueKind } from '../../../keys/values/generate.ts';
 import { chosenLocations, sourceChoices } from '../../../workflows/new-values/request.ts';
+import { cannotProvide } from '../errors.ts';
 
 export const OfferedKey = z.strictObject({
   name: KeyName,
@@ -119,11 +119,8 @@ function answeredLine(missing: MissingKey, location: ChosenLocation, length: num
 /** Only `policy` asks the question that takes the mark from an encryption key. */
 function assertKeepsMark({ id, answer }: MissingKey, location: ChosenLocation): void {
   if (answer.appearance.kind !== 'data' || answer.isGuess || location === 'encryption-key') return;
-  throw new ChatelaineError({
-    code: 'bad-argument',
-    activity: `providing the values of ${answer.target}`,
+  throw cannotProvide(answer.target, {
     problem: `${id} looks like an encryption key, so it can’t be saved as ${location} here`,
-    state: 'Nothing was changed.',
     next: 'Generate or enter it. If it protects no data, change its location afterwards.',
   });
 }
@@ -192,11 +189,8 @@ function findWaitingIssuer(missing: MissingKey): string | undefined {
 
 function placeholderFor({ id, answer }: MissingKey, app: string | undefined): OfferedKey {
   if (app === undefined)
-    throw new ChatelaineError({
-      code: 'bad-argument',
-      activity: `providing the values of ${answer.target}`,
+    throw cannotProvide(answer.target, {
       problem: `${id} can’t be entered later, because it isn’t known as a token that this app issues`,
-      state: 'Nothing was changed.',
       next: 'Enter it now, or generate it.',
     });
   const recipe = clearRecipe(answer, 'command', createRecipe({}));

@@ -7,7 +7,7 @@ import { findAnyDatabaseUsage } from '../../../changes/delivery/plan/database-us
 import type { Call } from '../../../core/async/call.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { closestMatch } from '../../../core/closest-match.ts';
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { type ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import { formatObjectName, KeyName, VaultPath } from '../../../core/names/names.ts';
 import { listKeys } from '../../../core/text.ts';
 import type { View } from '../../../engine/operation.ts';
@@ -21,6 +21,7 @@ import { readFormerKeys, unprotectedKeys } from '../../../keys/selection/removed
 import { mayRead } from '../../../keys/selection/select.ts';
 import { maxOfferedKeys } from '../../../workflows/new-values/request.ts';
 import { type AppSecrets, hasNeverSynced } from '../apps.ts';
+import { cannotProvide } from '../errors.ts';
 import { findSign, secretOf } from '../move-in/signs.ts';
 import { needsNewApp, OfferedKey, offerKey, type SourceChoice } from './keys.ts';
 import { findNeeds, type KeyChoices, type PathNeeds } from './needs.ts';
@@ -245,11 +246,9 @@ async function assertNotRemoved(
   const removed = ofWorkloads.filter((name) => former.some(({ key }) => key === name));
   if (removed.length === 0) return;
   const target = formatObjectName(secret);
-  throw new ChatelaineError({
+  throw cannotProvide(target, {
     code: 'no-such-property',
-    activity: `providing the values of ${target}`,
     problem: `a write outside Chatelaine removed ${listKeys(removed)}, so the app may need the old value`,
-    state: 'Nothing was changed.',
     next: say`To see how to copy it back, run ${suggest('secret status', { target })}. To enter a value, run ${suggest('secret set', { target, properties: removed })}.`,
   });
 }
@@ -264,11 +263,9 @@ async function assertNotPushed(
   const found = await workloads.otherHolders({ secrets: [], writtenPaths }, call);
   const [path] = found.flatMap(({ reason }) => (reason.code === 'pushes-to-path' ? reason.path : []));
   if (path === undefined) return;
-  throw new ChatelaineError({
+  throw cannotProvide(target, {
     code: 'not-rotatable',
-    activity: `providing the values of ${target}`,
     problem: `a PushSecret writes ${vault.mount}/${path}`,
-    state: 'Nothing was changed.',
     next: 'Check why that PushSecret hasn’t written the values yet.',
   });
 }
@@ -287,21 +284,15 @@ function assertAllUsed(
     [...sources.keys()].every((id) => keys.some((key) => key.id === id)) &&
     named.every((name) => keys.some((key) => key.name === name));
   if (isKnown) return;
-  throw new ChatelaineError({
-    code: 'bad-argument',
-    activity: `providing the values of ${target}`,
+  throw cannotProvide(target, {
     problem: 'one of the keys that you named isn’t missing, or wouldn’t be read',
-    state: 'Nothing was changed.',
     next: say`To see what is missing, run ${suggest('secret new', { target, provide: 'ask' })}.`,
   });
 }
 
 function tooLarge(target: string): ChatelaineError {
-  return new ChatelaineError({
-    code: 'bad-argument',
-    activity: `providing the values of ${target}`,
+  return cannotProvide(target, {
     problem: `one request covers at most ${maxOfferedKeys} keys, ${maxPaths} paths and ${maxPaths} ExternalSecrets`,
-    state: 'Nothing was changed.',
     next: say`Enter some of the values with ${suggest('secret set', { target })} first.`,
   });
 }

@@ -13,7 +13,7 @@ import {
 import { checkEnteredValues, type SetContext } from '../../../changes/operations/set/plan.ts';
 import { planVersion } from '../../../changes/operations/version/plan.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import type { ChatelaineError } from '../../../core/errors.ts';
 import { formatObjectName, type KeyName, namespaceOf } from '../../../core/names/names.ts';
 import type { SecretValues } from '../../../core/ports/vault.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
@@ -26,6 +26,7 @@ import type { ValueSource } from '../../../keys/values/sources.ts';
 import { adaptToDecoding } from '../../../workflows/new-values/decoded-values.ts';
 import { adaptToFlux, secretsOf } from '../../../workflows/new-values/substituted-values.ts';
 import type { AppSecrets } from '../apps.ts';
+import { cannotProvide } from '../errors.ts';
 import { needsPolicy, type OfferedKey } from '../offer/keys.ts';
 import type { Offer, OfferedPath } from '../offer/offer.ts';
 import { enteredKeys, FirstValuesState, namesOfKeys, PathVersion, type PathWrite } from './state.ts';
@@ -209,9 +210,7 @@ export function checkFirstValues({
 }
 
 export function offerChanged(target: string): ChatelaineError {
-  return new ChatelaineError({
-    code: 'bad-argument',
-    activity: `providing the values of ${target}`,
+  return cannotProvide(target, {
     problem: `the keys or paths that ${target} needs changed in the meantime`,
     state: 'Nothing was written.',
     next: say`To see what it needs now, run ${suggest('secret new', { target, provide: 'ask' })}.`,

@@ -101,12 +101,8 @@ async function startWrite(
 ): Promise<Card | undefined> {
   const messageRef = await findOfferMessage(context, provide);
   const locks = state.byHand === undefined ? locksOfPaths(context.vault, state) : [];
-  return start(
-    { ...context, ...(messageRef && { replaces: { messageRef } }) },
-    firstValuesType,
-    state,
-    locks,
-  );
+  const starter = { ...context, ...(messageRef && { replaces: { messageRef } }) };
+  return start(starter, firstValuesType, state, locks);
 }
 
 /** Builds the offer again, and only writes if it is still the one that the person saw. */

@@ -14,6 +14,7 @@ import { namespaceOf } from '../../../core/names/names.ts';
 import type { MetadataPatch, Vault } from '../../../core/ports/vault.ts';
 import type { Lock, StepContext } from '../../../engine/operation.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
+import { cannotProvide } from '../errors.ts';
 import { commandForPaths } from './command.ts';
 import { checkFirstValues } from './plan.ts';
 import { enteredWrites, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
@@ -153,9 +154,7 @@ function nobodyWrote({ target }: FirstValuesState): ChatelaineError {
 const unseenWarning = 'The generated values may also reach readers that appeared during the wait.';
 
 function readersChanged({ target }: FirstValuesState): ChatelaineError {
-  return new ChatelaineError({
-    code: 'bad-argument',
-    activity: `providing the values of ${target}`,
+  return cannotProvide(target, {
     problem: 'the values may now reach an ExternalSecret or a workload that wasn’t in the plan',
     state: 'The entered values are in Vault, but Chatelaine generated nothing.',
     next: say`To see the current plan for the rest, run ${suggest('secret new', { target })}.`,

@@ -26,7 +26,7 @@ import { uniqueBy } from '../../../core/unique-by.ts';
 import type { CommandContext } from '../../../interfaces/dispatcher/command.ts';
 import { isBlindSpot } from '../find.ts';
 import { maxLastReaders, type PathMemory } from '../last-readers.ts';
-import type { UnreadInMount } from './list.ts';
+import { isTakenOver, type UnreadInMount } from './list.ts';
 
 export interface FormerUser extends Holder {
   readonly secret: ObjectName;
@@ -95,10 +95,6 @@ function isReaderNamed(target: string, { namespace, name, targetSecret }: Reader
   return [name, targetSecret].some(
     (each) => each === target || isNameOf(target, formatObjectName({ namespace, name: each })),
   );
-}
-
-function isTakenOver({ secretSync }: CommandContext, { namespace, targetSecret }: Reader): boolean {
-  return secretSync.secretOwners(namespace).some(({ secret }) => secret === targetSecret);
 }
 
 function isPathName(mounts: readonly UnreadInMount[], target: string): boolean {

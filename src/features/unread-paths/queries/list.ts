@@ -63,19 +63,20 @@ export async function listUnread(routed: CommandContext, filter = ''): Promise<C
 
 /** Names the workloads that still use a Secret that came from the path, unless another ExternalSecret makes it now. */
 function oldSecretLines(context: CommandContext, { path, readers }: PathMemory): readonly string[] {
-  const { secretSync, workloads } = context;
   return readers
-    .filter((each) => maySeePath(context, { path, readers: [each] }))
+    .filter((each) => maySeePath(context, { path, readers: [each] }) && !isTakenOver(context, each))
     .flatMap(({ namespace, targetSecret }) =>
-      secretSync.secretOwners(namespace).some(({ secret }) => secret === targetSecret)
-        ? []
-        : workloads
-            .workloadsUsing(namespace, targetSecret)
-            .map(
-              (each) =>
-                `${formatWorkload(each)} still uses the Secret ${targetSecret}, which came from ${namePath(context, path)}.`,
-            ),
+      context.workloads
+        .workloadsUsing(namespace, targetSecret)
+        .map(
+          (each) =>
+            `${formatWorkload(each)} still uses the Secret ${targetSecret}, which came from ${namePath(context, path)}.`,
+        ),
     );
+}
+
+export function isTakenOver({ secretSync }: CommandContext, reader: PathMemory['readers'][number]): boolean {
+  return secretSync.secretOwners(reader.namespace).some(({ secret }) => secret === reader.targetSecret);
 }
 
 /** Finds a path by its name or its last reader's, after the search for a secret has thrown `error`. Otherwise rethrows that. */

@@ -9,13 +9,16 @@ import type { OperationStatus } from '../../engine/operation.ts';
 import { approveCommand, fetchCommand, formatTicket } from './commands.ts';
 import { type AccessState, formatRole } from './state.ts';
 
-export function accessCard(state: AccessState, { phase, fault }: OperationStatus): Card {
-  const fields = [{ label: 'Reason', value: state.reason }];
-  if (fault !== undefined) return { ...untrackedCard(state, errorLines(fault)), fields };
-  if (phase === 'ended') return endedCard(state, fields);
-  if (state.login !== undefined) return activeCard(state, fields);
-  if (state.fetchUntil !== undefined) return { ...approvedCard(state), fields };
-  return { ...requestCard(state), fields };
+export function accessCard(state: AccessState, status: OperationStatus): Card {
+  return { ...currentCard(state, status), fields: [{ label: 'Reason', value: state.reason }] };
+}
+
+function currentCard(state: AccessState, { phase, fault }: OperationStatus): Card {
+  if (fault !== undefined) return untrackedCard(state, errorLines(fault));
+  if (phase === 'ended') return endedCard(state);
+  if (state.login !== undefined) return activeCard(state);
+  if (state.fetchUntil !== undefined) return approvedCard(state);
+  return requestCard(state);
 }
 
 function requestCard(state: AccessState): Card {
@@ -52,8 +55,6 @@ const withoutCli = 'If you haven’t installed the Chatelaine CLI, run this inst
 const unknownLogin =
   'Someone logged in with this role while the request was pending, but Vault doesn’t report who it was.';
 
-type Fields = Card['fields'];
-
 /** Shown when an error stops the bot from tracking the access. */
 function untrackedCard({ role, length, fetchUntil }: AccessState, why: readonly Text[]): Card {
   const name = formatRole(role);
@@ -88,7 +89,7 @@ export function approvedCard(state: AccessState): Card {
   };
 }
 
-function activeCard(state: AccessState, fields: Fields): Card {
+function activeCard(state: AccessState): Card {
   const { asker, role, login, possibleLogins, fetchUntil, endsAt, isOverdue, mayHaveEnded } = state;
   const latest = possibleLogins === undefined ? '' : ' at the latest';
   const until: Text =
@@ -109,7 +110,6 @@ function activeCard(state: AccessState, fields: Fields): Card {
         ['If that doesn’t happen, a Vault admin can run ', revoke],
         ...shared,
       ],
-      fields,
       actions: [{ label: 'Vault status', command: botCommand('vault status') }],
     };
   }
@@ -123,7 +123,6 @@ function activeCard(state: AccessState, fields: Fields): Card {
       state: 'warning',
       title: [{ person: asker }, ` may still have access to ${formatRole(role)}`],
       lines: [why, until],
-      fields,
       details,
     };
   }
@@ -131,12 +130,11 @@ function activeCard(state: AccessState, fields: Fields): Card {
     state: 'working',
     title: [{ person: asker }, ` has access to ${formatRole(role)}`],
     lines: [until, ['If you finish early, run this in the same shell: ', shell`bao token revoke -self`]],
-    fields,
     details,
   };
 }
 
-function endedCard(state: AccessState, fields: Fields): Card {
+function endedCard(state: AccessState): Card {
   const { asker, outcome = 'ended', login } = state;
   const { title, line } = describeOutcome(state);
   const isVerified = outcome === 'ended' && login !== undefined;
@@ -144,7 +142,6 @@ function endedCard(state: AccessState, fields: Fields): Card {
     state: isVerified ? 'success' : 'info',
     title: [{ person: asker }, title],
     lines: [line],
-    fields,
     actions: isVerified ? [] : [askAgain(state)],
   };
 }

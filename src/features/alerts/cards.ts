@@ -1,7 +1,18 @@
 /** The cards that all kinds of incident share. */
 
+import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Action, Card, Text } from '../../core/cards/card.ts';
+import { count } from '../../core/text.ts';
 import { Entry, PublishableIncident } from '../../workflows/health/incident.ts';
+
+export const vaultStatusAction: Action = { label: 'Vault status', command: botCommand('vault status') };
+
+export const listFailingAction: Action = {
+  label: 'List failing secrets',
+  command: botCommand('secret list', { failing: true }),
+};
+
+export const showTodoAction: Action = { label: 'Show to-do list', command: botCommand('secret todo') };
 
 /** If an alert or a thread reply is posted more than this long after it was due, its text points out the delay. */
 const lateAfterMs = 30_000;
@@ -17,6 +28,11 @@ export function lateLine(
   if (publishedAt === undefined || Date.parse(publishedAt) - Date.parse(since) < graceMs + lateAfterMs)
     return [];
   return [['This alert wasn’t posted until ', { time: publishedAt }, '.']];
+}
+
+export function suppressedLine(changes: number, suppressed: number): readonly Text[] {
+  const line = `The status changed ${count(changes, 'time')}; ${suppressed} of those changes were not posted individually.`;
+  return suppressed === 0 ? [] : [line];
 }
 
 /** Builds a reply for the Slack thread under an incident's alert. `now` is when the reply is posted. */

@@ -7,6 +7,7 @@ import { locate, noFocus } from '../../core/names/locate.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { plural } from '../../core/text.ts';
 import type { SealIncident } from '../../workflows/health/seal-state.ts';
+import { showTodoAction } from './cards.ts';
 import { listNames } from './failure/incidents.ts';
 import type { LinkIncident } from './link/incidents.ts';
 
@@ -94,9 +95,7 @@ export async function withInterruptedChanges(
     ],
     actions: [
       ...targets.slice(0, maxButtons).map(finish),
-      ...(targets.length > maxButtons
-        ? [{ label: 'Show to-do list', command: botCommand('secret todo') }]
-        : []),
+      ...(targets.length > maxButtons ? [showTodoAction] : []),
       ...actions,
     ],
   };

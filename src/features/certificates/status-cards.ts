@@ -1,6 +1,6 @@
 /** The status card of a certificate. */
 
-import { attempt, isRecoverable } from '../../core/async/interruption.ts';
+import { attempt, fallBackTo } from '../../core/async/interruption.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card, Field, Text } from '../../core/cards/card.ts';
 import { formatObjectName } from '../../core/names/names.ts';
@@ -72,10 +72,7 @@ async function problemLines(
   certificate: Certificate,
 ): Promise<readonly string[]> {
   const { ready, issuing } = certificate;
-  const request = await certificates.lastRequest(certificate, call).catch((error: unknown) => {
-    if (isRecoverable(error, call)) return undefined;
-    throw error;
-  });
+  const request = await certificates.lastRequest(certificate, call).catch(fallBackTo(undefined, call));
   return [
     ...(ready.message === '' ? [] : [`cert-manager reports “${ready.message}”`]),
     ...(issuing.message === '' ? [] : [`Issuance status: “${issuing.message}”`]),

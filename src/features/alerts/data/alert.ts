@@ -1,6 +1,5 @@
 /** Creates the monitor that reports data which Vault may have lost. */
 
-import type { Actor } from '../../../core/names/names.ts';
 import type { PastLeaks } from '../../../core/ports/past-leaks.ts';
 import type { Vault } from '../../../core/ports/vault.ts';
 import { aboutVault } from '../../../workflows/health/named-vault.ts';
@@ -11,19 +10,18 @@ import {
   dataRecord,
   updateData,
 } from '../../../workflows/lost-data/record.ts';
+import { duplicateCard, vaultStatusAction } from '../cards.ts';
 import { Monitor, type MonitorOptions } from '../monitor.ts';
 import { type SharedMonitorOptions, withClusterTiming } from '../monitor-options.ts';
+import type { MonitoredVault } from '../seal/alert.ts';
 import { Aftermath } from './aftermath.ts';
-import { dataCard, duplicateDataCard } from './cards.ts';
+import { dataCard } from './cards.ts';
 import { DataWatch, dataCheckTimeoutMs } from './data-watch.ts';
 
 /** Pass `nodes` if no seal monitor polls them. */
 export function monitorData(
   options: SharedMonitorOptions & Pick<MonitorOptions<DataState, DataObservation>, 'mustWait'>,
-  vault: {
-    readonly instance: string | undefined;
-    readonly shownName: string | undefined;
-    readonly mention: readonly Actor[];
+  vault: Pick<MonitoredVault, 'instance' | 'shownName' | 'mention'> & {
     readonly mounts: readonly DataMount[];
     readonly pastLeaks: PastLeaks;
   },
@@ -53,7 +51,7 @@ export function monitorData(
     cards: {
       incident: ({ lastLoss }, incident) =>
         aboutVault(shownName, dataCard({ ...incident, lastLoss }, health(), vault)),
-      duplicate: duplicateDataCard,
+      duplicate: (incident) => duplicateCard(incident, vaultStatusAction),
     },
   });
   return new DataWatch(monitor, observer, options.clock);

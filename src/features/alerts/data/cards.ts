@@ -1,7 +1,6 @@
 /** The cards for a Vault that may have lost data. */
 
-import { botCommand } from '../../../core/cards/bot-command.ts';
-import type { Action, Card, Inline, Text } from '../../../core/cards/card.ts';
+import type { Card, Inline, Text } from '../../../core/cards/card.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import type { SyncHealth } from '../../../core/ports/sync-health.ts';
 import { count, listInProse, plural, quoteIfWord } from '../../../core/text.ts';
@@ -15,11 +14,7 @@ import {
   resumedTitle,
 } from '../../../workflows/lost-data/record.ts';
 import { fullPath } from '../../../workflows/lost-data/versions.ts';
-import { duplicateCard, lateLine } from '../cards.ts';
-
-const statusAction: Action = { label: 'Vault status', command: botCommand('vault status') };
-
-const todoAction: Action = { label: 'Show to-do list', command: botCommand('secret todo') };
+import { lateLine, showTodoAction, vaultStatusAction } from '../cards.ts';
 
 /** Threat: a forged incident names the Deployment to stop. So the commands come from `health`, which isn't stored. */
 export function dataCard(
@@ -30,13 +25,13 @@ export function dataCard(
   const { loss, number, since, confirmedBy } = incident;
   const details = [[`Incident ${number}, first seen `, { time: since }, '.'], ...lateLine(incident)];
   const effects = [...syncedLines(incident), ...leakLines(incident.leaks)];
-  const todo = incident.leaks?.values.length ? [todoAction] : [];
+  const todo = incident.leaks?.values.length ? [showTodoAction] : [];
   if (confirmedBy !== undefined)
     return {
       state: 'info',
       title: resumedTitle,
       lines: [[{ person: confirmedBy }, ' confirmed Vault’s data.'], ...restartLines(health), ...effects],
-      actions: [...todo, statusAction],
+      actions: [...todo, vaultStatusAction],
       details: [describeLoss(loss), ...details],
     };
   const card = lossCard(loss, health, shownName);
@@ -120,9 +115,5 @@ export const noAllClearCard: Card = {
   state: 'warning',
   title: 'Vault is up, but may have lost data',
   lines: ['Chatelaine hasn’t resynced anything. A separate alert says what to do.'],
-  actions: [statusAction],
+  actions: [vaultStatusAction],
 };
-
-export function duplicateDataCard(incident: DataIncident): Card {
-  return duplicateCard(incident, statusAction);
-}

@@ -1,11 +1,12 @@
 /** Creates the monitor that reports failing ExternalSecrets. */
 
 import { brokenPartOf } from '../../../core/ports/sync-health.ts';
+import { duplicateCard, listFailingAction } from '../cards.ts';
 import { decideFailures } from '../decide.ts';
 import type { SyncMonitor } from '../link/alert.ts';
 import { Monitor } from '../monitor.ts';
 import { type SharedMonitorOptions, withClusterTiming } from '../monitor-options.ts';
-import { duplicateFailureCard, failureCard } from './cards.ts';
+import { failureCard } from './cards.ts';
 import { type FailureState, failureRecord } from './incidents.ts';
 import { FailureObserver, type FailureSources, type ObservedFailures } from './observe.ts';
 
@@ -32,7 +33,7 @@ export function monitorFailures(
     record: { ...failureRecord, instance: mount.instance },
     cards: {
       incident: (_, incident) => failureCard(incident, options.rules),
-      duplicate: duplicateFailureCard,
+      duplicate: (incident) => duplicateCard(incident, listFailingAction),
     },
   });
   return { monitor, observer };

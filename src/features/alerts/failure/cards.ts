@@ -12,22 +12,16 @@ import {
 import { commandExample } from '../../../core/cards/message.ts';
 import { count, listKeys } from '../../../core/text.ts';
 import { describeDuration } from '../../../core/time.ts';
+import type { IncidentRules } from '../../../workflows/health/incident.ts';
 import { tokenOfKeys } from '../../../workflows/new-values/request.ts';
-import { duplicateCard, lateLine } from '../cards.ts';
+import { lateLine, listFailingAction, suppressedLine } from '../cards.ts';
 import { FailureIncident, hasOtherCause, missingKeysOf } from './incidents.ts';
-
-export interface FailureCardOptions {
-  /** How long an ExternalSecret must fail before it is reported. */
-  readonly graceMs: number;
-  /** The incident ends once none of its ExternalSecrets has failed for this long. */
-  readonly stableMs: number;
-}
 
 /**
  * Builds the alert for failing ExternalSecrets. The result must depend only on the arguments, not on the current
  * time, because the Slack message is edited whenever the result changes.
  */
-export function failureCard(incident: FailureIncident, { graceMs, stableMs }: FailureCardOptions): Card {
+export function failureCard(incident: FailureIncident, { graceMs, stableMs }: IncidentRules): Card {
   const card = currentCard(incident, stableMs);
   return { ...card, details: [...(card.details ?? []), ...lateLine(incident, graceMs)] };
 }
@@ -36,11 +30,6 @@ function currentCard(incident: FailureIncident, stableMs: number): Card {
   if (hasOtherCause(incident)) return otherCauseCard(incident);
   return incident.calmSince === undefined ? openCard(incident) : resolvedCard(incident, stableMs);
 }
-
-const listFailingAction: Action = {
-  label: 'List failing secrets',
-  command: botCommand('secret list', { failing: true }),
-};
 
 function openCard(incident: FailureIncident): Card {
   const { number, since, noSecret, suppressed, changes, members, beyond } = incident;
@@ -63,11 +52,7 @@ function openCard(incident: FailureIncident): Card {
     details: [
       ...(total > 1 ? [memberLine(incident)] : []),
       `Failure ${number}.`,
-      ...(suppressed === 0
-        ? []
-        : [
-            `The status changed ${count(changes, 'time')}; ${suppressed} of those changes were not posted individually.`,
-          ]),
+      ...suppressedLine(changes, suppressed),
     ],
   };
 }
@@ -178,8 +163,4 @@ function resolvedCard(incident: FailureIncident, stableMs: number): Card {
       ...(changes < 3 ? [] : [`The status changed ${changes} times.`]),
     ],
   };
-}
-
-export function duplicateFailureCard(incident: FailureIncident): Card {
-  return duplicateCard(incident, listFailingAction);
 }

@@ -13,14 +13,14 @@ import { describeDuration } from '../../../core/time.ts';
 import { joinNames } from '../../../workflows/health/incident.ts';
 import { aboutVault } from '../../../workflows/health/named-vault.ts';
 import { expiryLine } from '../../../workflows/health/wording.ts';
-import { duplicateCard, lateLine } from '../cards.ts';
+import { duplicateCard, lateLine, listFailingAction, vaultStatusAction } from '../cards.ts';
 import type { BrokenLink, LinkIncident } from './incidents.ts';
 
 /** Vault's status says nothing about External Secrets or the bot's watches. */
 function actionFor({ link: { problem } }: LinkIncident): Action {
   return problem.code === 'certificate-expiring' || problem.code === 'store-not-ready'
-    ? { label: 'Vault status', command: botCommand('vault status') }
-    : { label: 'List failing secrets', command: botCommand('secret list', { failing: true }) };
+    ? vaultStatusAction
+    : listFailingAction;
 }
 
 /**

@@ -23,7 +23,14 @@ import {
   describeReplica,
   mayAffectOnlyBot,
 } from '../../../workflows/health/wording.ts';
-import { duplicateCard, lateLine, timelineCard } from '../cards.ts';
+import {
+  duplicateCard,
+  lateLine,
+  listFailingAction,
+  suppressedLine,
+  timelineCard,
+  vaultStatusAction,
+} from '../cards.ts';
 import { isFullyResynced, isNothingToResync } from '../resync/progress.ts';
 import {
   describeResyncProgress,
@@ -63,8 +70,6 @@ function withUnreachable(card: Card, { unreachable = [] }: SealCardOptions): Car
   };
 }
 
-const statusAction: Action = { label: 'Vault status', command: botCommand('vault status') };
-
 const restoreAction: Action = { label: 'How to restore', command: botCommand('vault readiness') };
 
 const unsealGuideAction: Action = { label: 'How to unseal', command: botCommand('vault unseal') };
@@ -88,18 +93,14 @@ function openCard(state: SealState, incident: SealIncident, options: SealCardOpt
     actions: [
       ...(replicas.some(needsUnsealKeys) ? [unsealGuideAction] : []),
       ...(replicas.every(({ state }) => state === 'uninitialised') ? [restoreAction] : []),
-      statusAction,
+      vaultStatusAction,
     ],
     details: [
       ...lastCheckLines(fault),
       ...replicas.map((replica) => `${describeReplica(replica)}.`),
       ...(isDown ? dueLines(due) : []),
       `Incident ${number}.`,
-      ...(suppressed === 0
-        ? []
-        : [
-            `The status changed ${count(changes, 'time')}; ${suppressed} of those changes were not posted individually.`,
-          ]),
+      ...suppressedLine(changes, suppressed),
     ],
   };
 }
@@ -181,17 +182,14 @@ function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
   const { resync } = incident;
   const details = recoveryDetails(incident, options);
   const lines = [describeRecovery(incident), ...resyncLines(incident)];
-  const recovered = { title: 'Vault has recovered', lines, actions: [statusAction], details };
+  const recovered = { title: 'Vault has recovered', lines, actions: [vaultStatusAction], details };
   if (resync === undefined) return { ...recovered, state: 'success' };
   if (resync.endedAt === undefined && incident.endedAt !== undefined) {
     return {
       state: 'warning',
       title: 'Vault has recovered, but the resync didn’t finish',
       lines: ['Some ExternalSecrets may still be failing.', describeRecovery(incident)],
-      actions: [
-        { label: 'List failing secrets', command: botCommand('secret list', { failing: true }) },
-        statusAction,
-      ],
+      actions: [listFailingAction, vaultStatusAction],
       details,
     };
   }
@@ -201,7 +199,7 @@ function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
     state: 'warning',
     title: `Vault has recovered, but ${stillFailingTitle(resync)}`,
     lines: [...repairLines(resync), ...lines],
-    actions: [...syncActions(resync), statusAction],
+    actions: [...syncActions(resync), vaultStatusAction],
     details: [...stillFailingLines(resync).slice(1), ...details],
   };
 }
@@ -252,7 +250,7 @@ function syncActions({ failed }: Resync): readonly Action[] {
   if (first === undefined) return [];
   return others.length === 0
     ? [{ label: 'Sync', command: botCommand('secret sync', { target: first.name }), style: 'primary' }]
-    : [{ label: 'List failing secrets', command: botCommand('secret list', { failing: true }) }];
+    : [listFailingAction];
 }
 
 /** Builds a reply for the Slack thread under the incident's alert. If things got worse, it includes instructions. */
@@ -265,5 +263,5 @@ export function sealEntryCard(
 }
 
 export function duplicateSealCard(incident: SealIncident): Card {
-  return duplicateCard(incident, statusAction);
+  return duplicateCard(incident, vaultStatusAction);
 }

@@ -10,6 +10,7 @@ import {
   addEntry,
   addRateLimitedEntry,
   earliest,
+  type IncidentRules,
   isoTime,
   newIncident,
 } from '../../../workflows/health/incident.ts';
@@ -47,10 +48,7 @@ export interface Observation {
   readonly evidence?: ServiceEvidence;
 }
 
-export interface SealRules {
-  /** How long all nodes must be healthy before an incident ends. */
-  readonly stableMs: number;
-}
+type SealRules = Pick<IncidentRules, 'stableMs'>;
 
 interface Transition {
   readonly open: SealIncident;

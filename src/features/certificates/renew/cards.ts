@@ -15,15 +15,7 @@ export function renewCard(state: RenewState, status: OperationStatus): Card {
   if (status.phase === 'working') return { state: 'working', title: `Renewing certificate ${name}`, steps };
   const details = detailsOf(state, status);
   const actions = [{ label: 'Status', command: botCommand('secret status', { target: name }) }];
-  if (status.fault === undefined) return { ...endedCard(state, name), steps, details, actions };
-  return {
-    state: 'failure',
-    title: `Certificate ${name} was not renewed`,
-    lines: errorLines(status.fault),
-    steps,
-    details,
-    actions,
-  };
+  return { ...endedCard(state, status, name), steps, details, actions };
 }
 
 function detailsOf(
@@ -59,8 +51,11 @@ function stepOf({ progress, revision }: RenewState): Step {
 
 function endedCard(
   { progress, why, secret }: RenewState,
+  { fault }: OperationStatus,
   name: string,
 ): Pick<Card, 'state' | 'title' | 'lines'> {
+  const failed = { state: 'failure', title: `Certificate ${name} was not renewed` } as const;
+  if (fault !== undefined) return { ...failed, lines: errorLines(fault) };
   const because = why === undefined ? [] : [`Its CertificateRequest reports “${why}”.`];
   const unchanged = `The old certificate in ${secret} stays in use until it expires.`;
   switch (progress.state) {
@@ -78,8 +73,7 @@ function endedCard(
       };
     case 'failed':
       return {
-        state: 'failure',
-        title: `Certificate ${name} was not renewed`,
+        ...failed,
         lines: [
           `cert-manager reports “${progress.message}”.`,
           ...because,

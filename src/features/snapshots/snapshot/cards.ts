@@ -53,10 +53,7 @@ function stepsOf({ job, outcome }: TakeSnapshotState, { phase }: OperationStatus
       state: job === undefined ? createState : 'done',
     },
     {
-      text:
-        outcome !== undefined && outcomeStepStates[outcome.state] === 'done'
-          ? 'took and verified the snapshot'
-          : 'take and verify the snapshot',
+      text: outcome?.state === 'good' ? 'took and verified the snapshot' : 'take and verify the snapshot',
       state:
         outcome === undefined
           ? waiting(job !== undefined && phase === 'working')

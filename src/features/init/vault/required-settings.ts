@@ -163,15 +163,17 @@ function roleSetting(
   };
 }
 
-const workerToken = { token_type: 'batch', token_ttl: '2m' };
+/** Each of the worker's Jobs logs in with a role of its own. */
+function jobRole(
+  target: VaultSetupTarget,
+  { namespace }: Pick<Role, 'namespace'>,
+  role: Omit<Role, 'namespace' | 'token'>,
+): RequiredSetting {
+  return roleSetting(target, { ...role, namespace, token: { token_type: 'batch', token_ttl: '2m' } });
+}
 
-function workerSettings({
-  worker,
-  login,
-  audience,
-  mount,
-  otherMounts = [],
-}: VaultSetupTarget): readonly RequiredSetting[] {
+function workerSettings(target: VaultSetupTarget): readonly RequiredSetting[] {
+  const { worker, mount, otherMounts = [] } = target;
   if (worker === undefined) return [];
   const policy = 'chatelaine-restore';
   return [
@@ -180,17 +182,7 @@ function workerSettings({
       'lets the worker read and overwrite secrets, to restore a version',
       workerPolicyFor([mount, ...otherMounts]),
     ),
-    roleSetting(
-      { login, audience },
-      {
-        name: worker.role,
-        owner: 'worker',
-        account: restoreCronJob,
-        namespace: worker.namespace,
-        policy,
-        token: workerToken,
-      },
-    ),
+    jobRole(target, worker, { name: worker.role, owner: 'worker', account: restoreCronJob, policy }),
   ];
 }
 
@@ -207,12 +199,8 @@ path "${mount}/metadata/${path}" {
 }
 
 /** A policy and a role for each issuer, which reach only the paths of its entries. */
-export function issuerVaultSettings({
-  worker,
-  login,
-  audience,
-  issuerEntries = [],
-}: VaultSetupTarget): readonly RequiredSetting[] {
+export function issuerVaultSettings(target: VaultSetupTarget): readonly RequiredSetting[] {
+  const { worker, issuerEntries = [] } = target;
   if (worker === undefined) return [];
   return [...Map.groupBy(issuerEntries, ({ issuer }) => issuer)].flatMap(([issuer, entries]) => {
     const name = `${worker.role}-${issuer}`;
@@ -222,44 +210,20 @@ export function issuerVaultSettings({
     const account = issuerCronJob(issuer);
     return [
       policySetting(name, purpose, [...new Set(rules)].join('\n')),
-      roleSetting(
-        { login, audience },
-        {
-          name,
-          owner: 'issuer',
-          account,
-          namespace: worker.namespace,
-          policy: name,
-          token: workerToken,
-        },
-      ),
+      jobRole(target, worker, { name, owner: 'issuer', account, policy: name }),
     ];
   });
 }
 
 /** One policy and role for all login checks. */
-export function checkVaultSettings({
-  worker,
-  login,
-  audience,
-  checkedPaths = [],
-}: VaultSetupTarget): readonly RequiredSetting[] {
+export function checkVaultSettings(target: VaultSetupTarget): readonly RequiredSetting[] {
+  const { worker, checkedPaths = [] } = target;
   if (worker === undefined || checkedPaths.length === 0) return [];
   const name = `${worker.role}-${checksLabel}`;
   const rules = new Set(checkedPaths.map(({ mount, path }) => issuerRules(mount, path, false)));
   return [
     policySetting(name, 'lets the login checks read only their own paths', [...rules].join('\n')),
-    roleSetting(
-      { login, audience },
-      {
-        name,
-        owner: 'worker',
-        account: checksCronJob,
-        namespace: worker.namespace,
-        policy: name,
-        token: workerToken,
-      },
-    ),
+    jobRole(target, worker, { name, owner: 'worker', account: checksCronJob, policy: name }),
   ];
 }
 

@@ -12,8 +12,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { ChatelaineError } from '../../core/errors.ts';
+import type { ChatelaineError } from '../../core/errors.ts';
 import { decodeText } from '../../core/formats/yaml.ts';
+import { initError } from './errors.ts';
 
 /** A clone of the cluster's repository, on this machine. */
 export interface Checkout {
@@ -86,13 +87,11 @@ export function readHeadCommit(folder: string): string | undefined {
 }
 
 function noCheckout(start: string): ChatelaineError {
-  return new ChatelaineError({
-    code: 'config-invalid',
-    activity: `looking for your cluster’s repository in ${start}`,
-    problem: 'this directory isn’t in a Git repository',
-    state: 'Nothing was written.',
-    next: 'Run init in a clone of the repository that your cluster is deployed from, or pass its path with --repository DIRECTORY.',
-  });
+  return initError(
+    `looking for your cluster’s repository in ${start}`,
+    'this directory isn’t in a Git repository',
+    'Run init in a clone of the repository that your cluster is deployed from, or pass its path with --repository DIRECTORY.',
+  );
 }
 
 /**
@@ -187,13 +186,11 @@ export function writeFiles({ folder, files }: Checkout, changes: readonly NewFil
   } catch (error) {
     for (const path of written) rmSync(path, { force: true });
     for (const path of createdFolders) rmSync(path, { recursive: true, force: true });
-    throw new ChatelaineError({
-      code: 'config-invalid',
-      activity: `writing to ${folder}`,
-      problem: `can’t write the files (${errnoCode(error)})`,
-      state: 'Nothing was written.',
-      next: 'Check that you have write permission there, then run init again.',
-    });
+    throw initError(
+      `writing to ${folder}`,
+      `can’t write the files (${errnoCode(error)})`,
+      'Check that you have write permission there, then run init again.',
+    );
   }
   for (const { path } of ordered) renameSync(temporaryPath(path), join(folder, path));
 }

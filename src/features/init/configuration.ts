@@ -1,7 +1,6 @@
 /** Builds the bot's configuration from what `init` has discovered and asked. */
 
 import { join } from 'node:path/posix';
-import { ChatelaineError } from '../../core/errors.ts';
 import { RepositoryName } from '../../core/names/git.ts';
 import { PathTemplate } from '../../core/names/path-templates.ts';
 import { isGithubCloud, webHostname } from '../../core/names/repository-url.ts';
@@ -11,6 +10,7 @@ import { trimEndSlashes, trimSlashes } from '../../core/text.ts';
 import { isRecord } from '../../repository/yaml.ts';
 import { Configuration } from '../../setup/config/schema/schema.ts';
 import { findOtherMounts, sharesVault } from '../../setup/store-mounts.ts';
+import { initError } from './errors.ts';
 import { inferKeyFormat } from './stores/conventions.ts';
 
 /** A repository on a Git host, as inferred from a remote URL. */
@@ -302,11 +302,9 @@ export function completeConfiguration(configuration: Readonly<Record<string, unk
   const checked = parseConfiguration(configuration);
   if (checked.success) return checked.data;
   const keys = checked.error.issues.map(({ path, message }) => `${path.join('.')} ${message}`);
-  throw new ChatelaineError({
-    code: 'config-invalid',
-    activity: 'building the bot’s configuration',
-    problem: keys.join('; '),
-    state: 'Nothing was written.',
-    next: 'Fix these keys in the chart’s values or in your answers. See docs/configuration.md for all keys.',
-  });
+  throw initError(
+    'building the bot’s configuration',
+    keys.join('; '),
+    'Fix these keys in the chart’s values or in your answers. See docs/configuration.md for all keys.',
+  );
 }

@@ -3,19 +3,14 @@
 import { isUtf8 } from 'node:buffer';
 import { lstatSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ChatelaineError } from '../../core/errors.ts';
+import type { ChatelaineError } from '../../core/errors.ts';
 import type { TextFile } from '../../repository/kustomization.ts';
 import { describeInvalidYaml, plainDocuments } from '../../repository/yaml.ts';
 import type { Checkout } from './checkout.ts';
+import { initError } from './errors.ts';
 
 export function unreadFileError(path: string, problem: string, next: string): ChatelaineError {
-  return new ChatelaineError({
-    code: 'config-invalid',
-    activity: `reading ${path}`,
-    problem,
-    state: 'Nothing was written.',
-    next,
-  });
+  return initError(`reading ${path}`, problem, next);
 }
 
 /** Throws config-invalid, with the line, if the file isn't valid YAML. */

@@ -22,7 +22,7 @@ import {
   readOwnToken,
 } from '../../../app/connect/vault-cli.ts';
 import type { Call } from '../../../core/async/call.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import type { ChatelaineError } from '../../../core/errors.ts';
 import { decodeText } from '../../../core/formats/yaml.ts';
 import { ClusterName } from '../../../core/names/names.ts';
 import { SecretValue } from '../../../core/secret-value.ts';
@@ -37,6 +37,7 @@ import { type Checkout, readCheckout, readHeadCommit, readRemote } from '../chec
 import { type ClusterSetup, setUpCluster } from '../cluster/cluster.ts';
 import { parseGitRemote } from '../configuration.ts';
 import { discoverKeys } from '../discover-keys.ts';
+import { initError } from '../errors.ts';
 import { initialise } from '../init.ts';
 import { noAnswers, readAnswers } from '../interview/answers.ts';
 import { openPrompt, type Prompt, type PromptOptions } from '../interview/prompt.ts';
@@ -299,13 +300,11 @@ function openCluster(
 }
 
 function noKubeconfig(): ChatelaineError {
-  return new ChatelaineError({
-    code: 'config-invalid',
-    activity: 'finding a kubeconfig',
-    problem: 'no kubeconfig was found',
-    state: 'Nothing was written.',
-    next: 'Pass one with --kubeconfig FILE or KUBECONFIG, then run init again.',
-  });
+  return initError(
+    'finding a kubeconfig',
+    'no kubeconfig was found',
+    'Pass one with --kubeconfig FILE or KUBECONFIG, then run init again.',
+  );
 }
 
 /**

@@ -2,10 +2,11 @@
 
 import { normalize } from 'node:path/posix';
 import { capitalise } from '../../../core/cards/card.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import type { ChatelaineError } from '../../../core/errors.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
 import type { Checkout } from '../checkout.ts';
 import { confirmAndWrite } from '../confirm-files.ts';
+import { initError } from '../errors.ts';
 import type { Checked, Prompt } from '../interview/prompt.ts';
 import { findInstallations, type Installation } from '../site/installations.ts';
 import { refuseHiddenInstallation, refuseUnreadValues } from '../site/unread.ts';
@@ -98,11 +99,5 @@ function readDirectory(typed: string): Checked<string> {
 }
 
 function invalid(problem: string, next: string): ChatelaineError {
-  return new ChatelaineError({
-    code: 'config-invalid',
-    activity: 'adding a cluster',
-    problem,
-    state: 'Nothing was written.',
-    next,
-  });
+  return initError('adding a cluster', problem, next);
 }

@@ -2,11 +2,12 @@
 
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
-import { ChatelaineError } from '../../../core/errors.ts';
+import type { ChatelaineError } from '../../../core/errors.ts';
 import { decodeText } from '../../../core/formats/yaml.ts';
 import { channelRequirement } from '../../../core/pasted-values.ts';
 import { checkFile, describeReadError } from '../../../setup/config/checked-file.ts';
 import { secretSource } from '../../../setup/config/schema/fields.ts';
+import { initError } from '../errors.ts';
 
 const scalar = z.union([z.string(), z.int(), z.boolean()]);
 
@@ -98,11 +99,9 @@ export function readAnswers(path: string): Answers {
 }
 
 function answersError(activity: string, problem: string): ChatelaineError {
-  return new ChatelaineError({
-    code: 'config-invalid',
+  return initError(
     activity,
     problem,
-    state: 'Nothing was written.',
-    next: 'Update your answers file (--answers), then run init again. See docs/init.md for all keys.',
-  });
+    'Update your answers file (--answers), then run init again. See docs/init.md for all keys.',
+  );
 }

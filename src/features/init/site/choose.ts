@@ -2,7 +2,7 @@
 
 import { dirname } from 'node:path/posix';
 import { isInside } from '../../../core/directories.ts';
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { type ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import { isWeak, type Score } from '../../../core/leave-one-out.ts';
 import { formatObjectName, Namespace } from '../../../core/names/names.ts';
 import { isServiceUrl } from '../../../core/names/repository-url.ts';
@@ -13,6 +13,7 @@ import { describeUnit } from '../../../repository/build-tool.ts';
 import { releaseName } from '../../../setup/release.ts';
 import { findArgoSites, manualArgoSite } from '../argo-cd/sites.ts';
 import type { Checkout } from '../checkout.ts';
+import { initError } from '../errors.ts';
 import { findFluxSites, guessFluxSite } from '../flux/sites.ts';
 import { type Prompt, skipsOptional } from '../interview/prompt.ts';
 import { askNamespace } from '../interview/questions.ts';
@@ -246,13 +247,10 @@ function describeSite({ site: { unit, apps, deployer }, example }: ChosenSite): 
 
 function noSiteError(problems: readonly (string | undefined)[]): ChatelaineError {
   const reasons = [...new Set(problems)].slice(0, 5).join('; ');
-  return new ChatelaineError({
-    code: 'config-invalid',
-    activity: 'looking for a place for the bot in this repository',
-    problem:
-      reasons ||
+  return initError(
+    'looking for a place for the bot in this repository',
+    reasons ||
       'the init command couldn’t find a place for the bot’s manifests, because every directory that Flux deploys belongs to another app',
-    state: 'Nothing was written.',
-    next: 'Create a new directory, and add a Flux Kustomization named apps that points to it. Don’t set targetNamespace. After Flux has applied the Kustomization, run init again.',
-  });
+    'Create a new directory, and add a Flux Kustomization named apps that points to it. Don’t set targetNamespace. After Flux has applied the Kustomization, run init again.',
+  );
 }

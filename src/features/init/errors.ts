@@ -1,0 +1,8 @@
+/** The error with which `init` stops before it has written a file. */
+
+import { ChatelaineError } from '../../core/errors.ts';
+
+export function initError(activity: string, problem: string, next: string): ChatelaineError {
+  const state = 'Nothing was written.';
+  return new ChatelaineError({ code: 'config-invalid', activity, problem, state, next });
+}

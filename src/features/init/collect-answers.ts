@@ -21,7 +21,7 @@ export async function collectAnswers(
   chosen: ChosenSite,
   interview: Pick<InterviewOptions, 'known' | 'review'>,
 ) {
-  const { prompt, checkout, ports, call } = options;
+  const { ports, call } = options;
   const { encrypter, checks } = ports;
   const { namespace } = chosen.site;
   const secrets = isClusterReachable(survey) ? ports.secrets : undefined;
@@ -30,17 +30,9 @@ export async function collectAnswers(
     ({ unit: { id } }) =>
       units.length === 0 || units.some(({ unit }) => formatObjectName(unit.id) === formatObjectName(id)),
   );
+  const appliedFiles = units.flatMap(({ files }) => files);
   const storage = await chooseStorage(
-    {
-      prompt,
-      checkout,
-      encrypter,
-      secrets,
-      appliedSecrets,
-      appliedFiles: units.flatMap(({ files }) => files),
-      isRunning,
-      call,
-    },
+    { ...options, encrypter, secrets, appliedSecrets, appliedFiles, isRunning },
     chosen,
   );
   const { installation } = chosen;
@@ -49,22 +41,14 @@ export async function collectAnswers(
     additions,
     review,
     ...answers
-  } = await askUser({
-    prompt,
-    checks,
-    source,
-    installation,
-    storage: storage.kind,
-    ...interview,
-    call,
-  });
+  } = await askUser({ ...options, ...interview, checks, source, installation, storage: storage.kind });
   const keys = ['signing-keys', 'terminal-keys'].map(
     (name) => [name as KeyName, ports.signingKey()] as const,
   );
   const tokens = entered && new Map([...entered, ...keys]);
   const secret =
     storage.kind === 'sops' && tokens !== undefined
-      ? await encryptTokens(encrypter, storage.file, { namespace, values: tokens })
+      ? await encryptTokens(encrypter, storage.file, namespace, tokens)
       : undefined;
   return {
     newSecret: newSecretName(chosen.site, storage, tokens),

@@ -1,22 +1,15 @@
 /** Runs the steps of `init` that follow writing the files. */
 
-import type { ClusterSurvey } from '../../core/ports/survey.ts';
-import type { Configuration } from '../../setup/config/schema/schema.ts';
 import { recordNotSecret } from './not-secret.ts';
 import type { InitOptions } from './options.ts';
 import type { Review } from './review.ts';
-import type { ChosenSite } from './site/choose.ts';
 import { isClusterReachable } from './survey-report.ts';
-import { networkSteps } from './vault/network-steps.ts';
+import { type InstalledSite, networkSteps } from './vault/network-steps.ts';
 import { mayWriteToVault, offerVaultSetup } from './vault/offer.ts';
 import { adminSteps } from './worker/admin-steps.ts';
 import { locationSteps } from './worker/location-steps.ts';
 
-interface Written {
-  readonly survey: ClusterSurvey;
-  readonly chosen: ChosenSite;
-  readonly known: Configuration | undefined;
-  readonly vaultAddress: string;
+interface Written extends InstalledSite {
   readonly review: Review;
   readonly isRunning: boolean;
 }

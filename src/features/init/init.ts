@@ -52,7 +52,7 @@ import { withDrafts } from './worker/drafts.ts';
  * Returns whether the installation is complete.
  */
 export async function initialise(options: InitOptions): Promise<boolean> {
-  const { prompt, checkout, command } = options;
+  const { prompt, checkout } = options;
   prompt.say(`Inspecting your cluster and ${checkout.folder}. Nothing is written until you confirm.`, '');
   expectUsualQuestions(options);
   const survey = await surveyCluster(options);
@@ -87,12 +87,10 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   if (!(await confirmAndWrite(prompt, checkout, plan.changes, collected.newSecret))) return false;
   const { notStored, createdSecret } = await storeTokens(options, site, { ...collected, additions });
   return reportOutcome(prompt, {
-    checkout,
-    packagedFiles: options.packagedFiles,
+    ...options,
     createdSecret,
     plan,
     chart,
-    command,
     isRunning,
     storage,
     configuration: variables.isComplete ? known : undefined,
@@ -100,14 +98,7 @@ export async function initialise(options: InitOptions): Promise<boolean> {
     entered: [...(tokens ?? additions ?? new Map<string, unknown>()).keys()],
     lacksPaths: installation === undefined && layout.appDirectory === undefined,
     hasOwnAuthority: hasPrivateCa(vault.store),
-    ...(await finishSetup(options, {
-      survey,
-      chosen,
-      known,
-      vaultAddress: vault.vaultAddress,
-      review,
-      isRunning,
-    })),
+    ...(await finishSetup(options, { ...vault, survey, chosen, known, review, isRunning })),
   });
 }
 

@@ -34,32 +34,24 @@ function firstError(findings: readonly Finding[]): string | undefined {
 export function createChecks(options: CheckOptions): CredentialChecks {
   const { log, slackApiUrl, clock, version, gitAddress, env = {} } = options;
   const { fetch } = slackProxyOptions(proxyFromVariables(slackApiUrl ?? 'https://slack.com', env));
-  const problemOf = async (tokens: { bot?: string; app?: string }): Promise<string | undefined> => {
-    const mode = tokens.app === undefined ? 'http' : 'socket';
+  const problemOf = async (botToken: string | undefined, appToken?: string): Promise<string | undefined> => {
+    const mode = appToken === undefined ? 'http' : 'socket';
     const people = new Map<string, string>();
-    const inspector = createSlackDoctorCheck({
-      botToken: tokens.bot,
-      appToken: tokens.app,
-      mode,
-      slackApiUrl,
-      fetch,
-      people,
-      log,
-    });
+    const inspector = createSlackDoctorCheck({ botToken, appToken, mode, slackApiUrl, fetch, people, log });
     return firstError(await inspector.inspect({ signal: options.signal, requestId: 'init' }));
   };
-  let botToken: (() => string) | undefined;
+  let acceptedBotToken: (() => string) | undefined;
   return {
     async slackMembers(token) {
-      const problem = await problemOf({ bot: token() });
+      const problem = await problemOf(token());
       if (problem !== undefined) return { problem };
-      botToken = token;
+      acceptedBotToken = token;
       return {
         answer: await listMembers({ token: token(), apiUrl: slackApiUrl, fetch, log }).catch(() => []),
       };
     },
     async appToken(token) {
-      const problem = await problemOf({ bot: botToken?.(), app: token() });
+      const problem = await problemOf(acceptedBotToken?.(), token());
       return problem === undefined ? { answer: true } : { problem };
     },
     async git({ base, ...place }, credentials, call) {

@@ -33,7 +33,7 @@ import { exitCodes } from '../../../interfaces/terminal/result.ts';
 import { initClusterSpec, initSpec, initVaultSpec } from '../../../interfaces/terminal/terminal-commands.ts';
 import { type SecretSource, url } from '../../../setup/config/schema/fields.ts';
 import type { TerminalSession } from '../../feature.ts';
-import { type Checkout, readCheckout, readHeadCommit, readRemote } from '../checkout.ts';
+import { readCheckout, readHeadCommit, readRemote } from '../checkout.ts';
 import { type ClusterSetup, setUpCluster } from '../cluster/cluster.ts';
 import { parseGitRemote } from '../configuration.ts';
 import { discoverKeys } from '../discover-keys.ts';
@@ -41,7 +41,7 @@ import { initError } from '../errors.ts';
 import { initialise } from '../init.ts';
 import { noAnswers, readAnswers } from '../interview/answers.ts';
 import { openPrompt, type Prompt, type PromptOptions } from '../interview/prompt.ts';
-import type { InitPorts } from '../options.ts';
+import type { InitOptions, InitPorts } from '../options.ts';
 import { announceVault, type ConfiguredVault, findVaultTarget } from '../vault/target.ts';
 import { setUpVault, type VaultSetupResult } from '../vault/vault.ts';
 import { type CheckOptions, createChecks } from './credential-checks.ts';
@@ -90,8 +90,10 @@ async function runSetup(options: InstallOptions, read: InitArguments): Promise<n
   const readSecret = (source: SecretSource): string => readSecretSource(source, options);
   const prompt = openPrompt({ ...options, answers, yes: read.yes === true, readSecret });
   const call: Call = { signal, requestId: randomUUID().slice(0, 8) };
-  if (read.isVault) return runVaultSetup(options, { checkout, prompt, call }, read.vault);
-  if (read.cluster !== undefined) return runClusterSetup({ checkout, prompt, call }, read.cluster);
+  const finish = (setup: Promise<boolean>): Promise<number> =>
+    setup.finally(() => prompt.close()).then((isDone) => (isDone ? exitCodes.done : exitCodes.failed));
+  if (read.isVault) return finish(runVaultSetup(options, { checkout, prompt, call }, read.vault));
+  if (read.cluster !== undefined) return finish(setUpCluster(prompt, checkout, read.cluster));
   const cluster = openCluster(options, read);
   const ports: InitPorts = {
     survey: async (call) => (await cluster()).survey(call),
@@ -124,10 +126,8 @@ async function runSetup(options: InstallOptions, read: InitArguments): Promise<n
   try {
     const chart = { url: publishedChart(ownFolder), version, commit: readHeadCommit(ownFolder) };
     const command = commandLine(options, read);
-    const isDone = await initialise({ checkout, prompt, ports, chart, command, packagedFiles, call });
-    return isDone ? exitCodes.done : exitCodes.failed;
+    return await finish(initialise({ checkout, prompt, ports, chart, command, packagedFiles, call }));
   } finally {
-    prompt.close();
     await cluster.close();
   }
 }
@@ -164,30 +164,13 @@ export function commandLine(
   return `npm ${npmPackage === folder ? '' : `--prefix ${inShell(npmPackage)} `}start -- ${init}`;
 }
 
-interface Session {
-  readonly checkout: Checkout;
-  readonly prompt: Prompt;
-  readonly call: Call;
-}
-
-async function runClusterSetup({ checkout, prompt }: Session, cluster: ClusterSetup): Promise<number> {
-  try {
-    return (await setUpCluster(prompt, checkout, cluster)) ? exitCodes.done : exitCodes.failed;
-  } finally {
-    prompt.close();
-  }
-}
-
-async function runVaultSetup(options: InstallOptions, session: Session, name?: string): Promise<number> {
-  const { checkout, prompt, call } = session;
-  try {
-    const target = await findVaultTarget(prompt, checkout, name);
-    return (await setUpTarget(options, prompt, target, call)) === 'unfinished'
-      ? exitCodes.failed
-      : exitCodes.done;
-  } finally {
-    prompt.close();
-  }
+async function runVaultSetup(
+  options: InstallOptions,
+  { checkout, prompt, call }: Pick<InitOptions, 'checkout' | 'prompt' | 'call'>,
+  name?: string,
+): Promise<boolean> {
+  const target = await findVaultTarget(prompt, checkout, name);
+  return (await setUpTarget(options, prompt, target, call)) !== 'unfinished';
 }
 
 function findVaultLogin(options: InstallOptions, prompt: Prompt): InitPorts['vault'] {

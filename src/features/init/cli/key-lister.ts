@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { KeyName } from '../../../core/names/names.ts';
 import type { ListKeys } from '../../../core/ports/topology.ts';
 import type { VaultSettings } from '../vault/settings.ts';
@@ -14,13 +14,12 @@ export function keyLister(vault: Pick<VaultSettings, 'read'>, call: Call): ListK
   let isDown = false;
   return async (mount, path) => {
     if (isDown) return undefined;
-    try {
+    return attempt(call, async () => {
       const found = Subkeys.safeParse(await vault.read(`${mount}/subkeys/${path}`, call)).data;
       return found && Object.keys(found.subkeys).flatMap((key) => KeyName.safeParse(key).data ?? []);
-    } catch (error) {
-      if (!isRecoverable(error, call)) throw error;
+    }).recover((error) => {
       isDown ||= error.code !== 'vault-denied';
       return undefined;
-    }
+    });
   };
 }

@@ -17,18 +17,8 @@ export function proposeCheck(key: StoredKey, login: FoundLogin, network: Network
     choices === undefined ? [] : [{ id: id(field), field, suggestion, choices }];
   const open = loginFields.flatMap((field): OpenField[] => {
     const { value, suggestion, candidates, storedIn } = login[field] ?? { value: '' };
-    return value === undefined
-      ? [
-          {
-            id: id(field),
-            field,
-            suggestion,
-            candidates,
-            storedIn,
-            choices: field === 'tls' ? tlsModes : undefined,
-          },
-        ]
-      : [];
+    const choices = field === 'tls' ? tlsModes : undefined;
+    return value === undefined ? [{ id: id(field), field, suggestion, candidates, storedIn, choices }] : [];
   });
   return {
     type,
@@ -50,6 +40,8 @@ export function proposeCheck(key: StoredKey, login: FoundLogin, network: Network
   };
 }
 
+type IssuerFields = Partial<Record<'url' | 'user', LoginField>>;
+
 export function proposeIssuer(
   key: StoredKey,
   login: FoundLogin,
@@ -58,10 +50,7 @@ export function proposeIssuer(
   const { type, isServers } = login;
   const check = proposeCheck(key, login, network);
   /** Replaces fields that mean something else to the issuer than to the check. */
-  const withOwn = (
-    issuer: IssuerType,
-    own: Partial<Record<'url' | 'user', LoginField>>,
-  ): EntryProposal<IssuerType> => {
+  const withOwn = (issuer: IssuerType, own: IssuerFields): EntryProposal<IssuerType> => {
     const fields = proposeCheck(key, { type, ...own }, network);
     const asked = fields.missing
       .filter(({ field }) => field in own)
@@ -97,10 +86,7 @@ function keyIssuer(
   { path }: StoredKey,
   { server, endpoint, idKey, url }: FoundLogin,
   network: Network,
-  withOwn: (
-    issuer: IssuerType,
-    own: Partial<Record<'url' | 'user', LoginField>>,
-  ) => EntryProposal<IssuerType>,
+  withOwn: (issuer: IssuerType, own: IssuerFields) => EntryProposal<IssuerType>,
 ): EntryProposal<IssuerType> | undefined {
   if (idKey === undefined) return undefined;
   const user = { suggestion: path.slice(path.lastIndexOf('/') + 1) };

@@ -8,7 +8,7 @@ import { trimSlashes } from '../../../core/text.ts';
 import { kustomizationNames, localEntries, type TextFile } from '../../../repository/kustomization.ts';
 import { isRecord, type PlainMap, plainDocuments, textOf, valueAt } from '../../../repository/yaml.ts';
 import type { Checkout } from '../checkout.ts';
-import { isUnder, mayDefine } from '../site/applied.ts';
+import { appWorkloadKinds, isUnder, mayDefine } from '../site/applied.ts';
 
 /**
  * How a cluster's apps are organised in its repository. There are two styles:
@@ -163,7 +163,7 @@ export function appDirectoryOf({ root, each, hasAppFolders, files }: AppLayout):
 /** Whether most workloads are named after their directory under the root, which is then not that of a namespace. */
 function hasOneAppPerFolder(files: readonly AppFile[]): boolean {
   const workloads = files.filter(
-    ({ kind, namespace }) => namespace !== undefined && workloadKinds.includes(kind),
+    ({ kind, namespace }) => namespace !== undefined && appWorkloadKinds.includes(kind),
   );
   // An app that only has a base has no directory under the root.
   const folders = new Set(
@@ -181,9 +181,7 @@ function decryptionIn({ manifest }: AppFile): readonly PlainMap[] {
   return isRecord(decryption) && decryption['provider'] === 'sops' ? [decryption] : [];
 }
 
-const workloadKinds = ['HelmRelease', 'Deployment', 'StatefulSet', 'DaemonSet'];
-
-const appKinds = new Set([...workloadKinds, 'ExternalSecret']);
+const appKinds = new Set([...appWorkloadKinds, 'ExternalSecret']);
 
 function depthBelow(path: string, folder: string): number {
   return path.slice(folder.length).split('/').filter(Boolean).length;

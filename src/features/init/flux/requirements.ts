@@ -14,21 +14,13 @@ import {
 } from '../site/applied.ts';
 import type { Site, SiteContext, SitePlan } from '../site/site.ts';
 
-interface UnmetRequirement {
-  /** The age key is a routine step after the push, because users copy it to every new namespace. */
-  readonly isRoutine?: boolean;
-  readonly instruction: string;
-}
-
 /** Adds an instruction to the plan for each unmet requirement. */
 export async function withRequirements(context: SiteContext, site: Site, plan: SitePlan): Promise<SitePlan> {
-  const unmet = await findUnmetRequirements(context, site, plan);
-  const instructions = (routine: boolean): readonly string[] =>
-    unmet.filter(({ isRoutine = false }) => isRoutine === routine).map(({ instruction }) => instruction);
+  const { deploySteps = [], blockers = [] } = await findUnmetRequirements(context, site, plan);
   return {
     ...plan,
-    deploySteps: [...plan.deploySteps, ...instructions(true)],
-    blockers: [...(plan.blockers ?? []), ...instructions(false)],
+    deploySteps: [...plan.deploySteps, ...deploySteps],
+    blockers: [...(plan.blockers ?? []), ...blockers],
   };
 }
 
@@ -36,37 +28,39 @@ async function findUnmetRequirements(
   { checkout, units }: SiteContext,
   site: Site,
   { changes }: SitePlan,
-): Promise<readonly UnmetRequirement[]> {
+): Promise<Partial<Pick<SitePlan, 'deploySteps' | 'blockers'>>> {
   const files = new Map([...checkout.files, ...changes.map(({ path, text }) => [path, text] as const)]);
   const [parent] = await buildUnits(files, site.unit === undefined ? [] : [site.unit]);
   const own = parent?.objects.find(isBotFluxUnit);
-  if (parent === undefined || own === undefined) return [];
+  if (parent === undefined || own === undefined) return {};
   const specs = [own.plain, ...patchesOf(files, parent)].map((each) => valueAt(each, 'spec'));
   // If each app has a source that is named after it, the bot's copy refers to one that doesn't exist.
   const source = valueAt(own.plain, 'spec', 'sourceRef');
   const isUnusable = source !== undefined && ['', releaseName].includes(textOf(valueAt(source, 'name')));
   if (isUnusable && !units.some(({ unit }) => unit.id.name === releaseName))
-    return [
-      {
-        instruction: `Set spec.sourceRef in ${own.path} to the source of this repository. Your other apps don’t agree on one.`,
-      },
-    ];
+    return {
+      blockers: [
+        `Set spec.sourceRef in ${own.path} to the source of this repository. Your other apps don’t agree on one.`,
+      ],
+    };
   // A namespace that has Flux Kustomizations may have been given their Secrets by hand.
-  if (units.some(({ unit }) => unit.id.namespace === own.namespace)) return [];
+  if (units.some(({ unit }) => unit.id.namespace === own.namespace)) return {};
   const provided = namesProvided(files, parent, own.namespace);
   const missing = (...field: readonly string[]): readonly string[] =>
     namesRequired(specs.flatMap((spec) => valueAt(spec, ...field))).filter(
       (name) => !provided.includes(name),
     );
-  return [
-    ...missing('postBuild', 'substituteFrom').map((name) => ({
-      instruction: `Copy the Secret or ConfigMap ${name} to the namespace ${own.namespace}. Flux needs it to apply ${own.path}, and init found nothing in Git that creates it there.`,
-    })),
-    ...missing('decryption', 'secretRef').map((name) => ({
-      isRoutine: true,
-      instruction: `After Flux has created the namespace ${own.namespace}, copy the Secret ${name} with your age key into it. Until then, Flux can’t install the bot.`,
-    })),
-  ];
+  return {
+    blockers: missing('postBuild', 'substituteFrom').map(
+      (name) =>
+        `Copy the Secret or ConfigMap ${name} to the namespace ${own.namespace}. Flux needs it to apply ${own.path}, and init found nothing in Git that creates it there.`,
+    ),
+    // The age key is a routine step after the push, because users copy it to every new namespace.
+    deploySteps: missing('decryption', 'secretRef').map(
+      (name) =>
+        `After Flux has created the namespace ${own.namespace}, copy the Secret ${name} with your age key into it. Until then, Flux can’t install the bot.`,
+    ),
+  };
 }
 
 /** Returns the patches that a Flux Kustomization applies to all the Kustomizations that it creates. */

@@ -170,11 +170,7 @@ export async function askForChart(prompt: Prompt, deployer: string, known: Known
   if (isPublished({ url })) return { url, version };
   const image = await askImage(prompt);
   const tag = image.slice(image.lastIndexOf(':') + 1);
-  if (isCommit(tag) && skipsOptional(prompt, 'chartRevision')) return { url, version, image, revision: tag };
-  return {
-    url,
-    version,
-    image,
-    revision: await askChartRevision(prompt, isCommit(tag) ? tag : known.commit),
-  };
+  const offered = isCommit(tag) ? tag : known.commit;
+  const isSettled = isCommit(tag) && skipsOptional(prompt, 'chartRevision');
+  return { url, version, image, revision: isSettled ? tag : await askChartRevision(prompt, offered) };
 }

@@ -66,15 +66,9 @@ export function objectsOfKind(files: Files, kind: string): readonly BuiltObject[
     .filter((each) => each.kind === kind);
 }
 
-const parsedKinds = [
-  'HelmRelease',
-  'Deployment',
-  'StatefulSet',
-  'DaemonSet',
-  'Namespace',
-  'Kustomization',
-  'Application',
-];
+export const appWorkloadKinds = ['HelmRelease', 'Deployment', 'StatefulSet', 'DaemonSet'];
+
+const parsedKinds = [...appWorkloadKinds, 'Namespace', 'Kustomization', 'Application'];
 
 export function objectsInFile(file: TextFile): readonly BuiltObject[] {
   return parseIfDefining(file, parsedKinds);
@@ -91,7 +85,7 @@ export function asRendered({ path, text }: TextFile): string {
 }
 
 export function isWorkload({ kind }: FoundObject): boolean {
-  return ['HelmRelease', 'Deployment', 'StatefulSet', 'DaemonSet'].includes(kind);
+  return appWorkloadKinds.includes(kind);
 }
 
 /** Whether this is the Flux Kustomization that installs the bot. */

@@ -6,9 +6,9 @@ import { releaseName } from '../../../setup/release.ts';
 import { argoDeploySteps } from '../argo-cd/application.ts';
 import type { Checkout } from '../checkout.ts';
 import { type AppLayout, appDirectoryOf, perAppLayout, readAppFiles } from '../flux/layout.ts';
-import { addToKustomization, secretChange } from '../flux/plan.ts';
+import { listAbove, secretChange } from '../flux/plan.ts';
 import { fluxDeploySteps } from '../flux/sites.ts';
-import { isUnder, kustomizationsAbove } from './applied.ts';
+import { isUnder } from './applied.ts';
 import { extendValues } from './extend-values.ts';
 import type { Installation } from './installations.ts';
 import { appDirectoryPattern } from './path-patterns.ts';
@@ -118,14 +118,10 @@ function deployStepsFor({ deployer, namespace, path }: Installation, isManual: b
  * builds every file in the directory.
  */
 function listSecret(
-  { files }: Checkout,
+  checkout: Checkout,
   path: string,
   builder: DeployUnit | undefined,
 ): readonly PlannedChange[] {
-  const [nearest] = kustomizationsAbove(
-    files,
-    path,
-    builder !== undefined && isUnder(path, builder.path) ? builder.path : dirname(path),
-  );
-  return nearest === undefined ? [] : [{ ...addToKustomization(nearest, path), why: 'adds the Secret' }];
+  const top = builder !== undefined && isUnder(path, builder.path) ? builder.path : dirname(path);
+  return listAbove(checkout, path, top).map((change) => ({ ...change, why: 'adds the Secret' }));
 }

@@ -55,10 +55,8 @@ export function chooseTokensFile(
 export async function encryptTokens(
   encrypter: Encrypter,
   { path, rule }: TokensFile,
-  {
-    namespace,
-    values,
-  }: { readonly namespace: Namespace; readonly values: ReadonlyMap<KeyName, SecretValue> },
+  namespace: Namespace,
+  values: ReadonlyMap<KeyName, SecretValue>,
 ): Promise<NewFile> {
   const text = await encrypter.encryptSecret(
     { name: tokensSecretName, type: 'Opaque', labels: {}, values },

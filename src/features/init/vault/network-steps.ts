@@ -11,7 +11,7 @@ import type { ChosenSite } from '../site/choose.ts';
 import { isFeatureEnabled } from '../site/installations.ts';
 import { readChartSettings, snapshotsName } from './chart-values.ts';
 
-interface Installed {
+export interface InstalledSite {
   readonly survey: ClusterSurvey;
   readonly chosen: ChosenSite;
   readonly known: Configuration | undefined;
@@ -25,7 +25,7 @@ const workerName = 'chatelaine-worker';
 
 export async function networkSteps(
   { ports, call }: InitOptions,
-  installed: Installed,
+  installed: InstalledSite,
 ): Promise<readonly string[]> {
   const { survey, known, vaultAddress } = installed;
   const addresses = known === undefined ? [vaultAddress] : allVaults(known).map(({ address }) => address);
@@ -47,7 +47,7 @@ function isInCluster(address: string, { namespaces }: ClusterSurvey): boolean {
 
 /** Returns the chart's pods, with the labels that it gives them. */
 function clientsOf(
-  { chosen: { site, installation }, known }: Installed,
+  { chosen: { site, installation }, known }: InstalledSite,
   isMainVault: boolean,
 ): readonly VaultClient[] {
   const values: PlainMap = installation?.values ?? {};

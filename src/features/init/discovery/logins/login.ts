@@ -9,7 +9,7 @@ import {
 } from '../../../../core/ports/topology.ts';
 import type { LoginType } from '../../../../core/presets/presets.ts';
 import { asName } from '../address.ts';
-import type { FoundEvidence, OpenField } from '../finding.ts';
+import type { OpenField } from '../finding.ts';
 import type { NamedSetting } from '../neighbours.ts';
 import type { Endpoint, Network, Server } from '../network.ts';
 
@@ -49,7 +49,6 @@ export interface FoundLogin
   readonly isContested?: boolean | undefined;
   /** What sets this password at the server whenever the app starts. */
   readonly setBy?: string | undefined;
-  readonly evidence?: readonly FoundEvidence[];
 }
 
 export function nameIn(setting: Setting | undefined, suggestion?: string): LoginField {

@@ -41,30 +41,15 @@ export function allChecks(configuration: Configuration): readonly CheckSettings[
 export function loginChecksIn(configuration: Configuration, wanted: EntryLocation): readonly LoginCheck[] {
   return allChecks(configuration)
     .filter((check) => isEntryIn(configuration, check, wanted))
-    .map(
-      ({
-        path,
-        key,
-        idKey,
-        type,
-        url,
-        user,
-        external,
-        request,
-        accepted,
-        refused,
-        caCertificates,
-        options,
-      }) => ({
-        path,
-        key,
-        idKey,
-        type,
-        url: url ?? loginPresets[type].url ?? '',
-        user,
-        isExternal: external ?? (loginPresets[type].url !== undefined || idKey !== undefined),
-        details: JSON.stringify([request, accepted, refused, caCertificates]),
-        options,
-      }),
-    );
+    .map(({ path, key, idKey, type, url, user, external, options, ...test }) => ({
+      path,
+      key,
+      idKey,
+      type,
+      url: url ?? loginPresets[type].url ?? '',
+      user,
+      isExternal: external ?? (loginPresets[type].url !== undefined || idKey !== undefined),
+      details: JSON.stringify([test.request, test.accepted, test.refused, test.caCertificates]),
+      options,
+    }));
 }

@@ -89,34 +89,26 @@ function checkGrant(
   );
   const wide = riskyForEverybody.filter((permission) => may.includes(permission));
   return [
-    ...(isEmpty
-      ? [
-          findings.warning(
-            `${key} applies to no one`,
-            `its groups are empty: ${to.join(', ')}`,
-            'Add Slack user IDs to the group, or remove the grant.',
-          ),
-        ]
-      : []),
-    ...(everybody && wide.length > 0
-      ? [
-          findings.warning(
-            `${key} gives powerful permissions (${wide.join(', ')}) to every full member of the Slack workspace`,
-            `granted to [${to.join(', ')}] in the namespaces [${namespaces.join(', ')}]`,
-            'Use a group instead. Otherwise, anyone who joins the workspace, or takes over an account in it, gets these permissions.',
-          ),
-        ]
-      : []),
-    ...(namespaces.length === 0
-      ? [
-          findings.warning(
-            `${key} covers no secrets`,
-            'it lists no namespaces',
-            'Add `namespaces` to the grant. Use `*` for all namespaces.',
-          ),
-        ]
-      : []),
-  ];
+    isEmpty &&
+      findings.warning(
+        `${key} applies to no one`,
+        `its groups are empty: ${to.join(', ')}`,
+        'Add Slack user IDs to the group, or remove the grant.',
+      ),
+    everybody &&
+      wide.length > 0 &&
+      findings.warning(
+        `${key} gives powerful permissions (${wide.join(', ')}) to every full member of the Slack workspace`,
+        `granted to [${to.join(', ')}] in the namespaces [${namespaces.join(', ')}]`,
+        'Use a group instead. Otherwise, anyone who joins the workspace, or takes over an account in it, gets these permissions.',
+      ),
+    namespaces.length === 0 &&
+      findings.warning(
+        `${key} covers no secrets`,
+        'it lists no namespaces',
+        'Add `namespaces` to the grant. Use `*` for all namespaces.',
+      ),
+  ].filter((each) => each !== false);
 }
 
 function checkGroups(grants: Configuration['grants'], groups: Configuration['groups']): readonly Finding[] {
@@ -297,25 +289,19 @@ function checkVaultTransport([section, vault]: KeyedVault): readonly Finding[] {
     .filter(([, address]) => isUnencrypted(address))
     .map(([key, address]) => `${key}: ${address}`);
   return [
-    ...(unencrypted.length === 0
-      ? []
-      : [
-          findings.warning(
-            'the connection to Vault outside the cluster is unencrypted, so new values can be intercepted',
-            unencrypted.join(', '),
-            `Use https:// and ${section}.caFile.`,
-          ),
-        ]),
-    ...('tokenFile' in vault.auth
-      ? [
-          findings.warning(
-            'the bot logs in to Vault with a token file, which is meant for development',
-            `${section}.auth.tokenFile`,
-            `Use ${section}.auth.kubernetes with the role that manifests/vault/setup.sh creates.`,
-          ),
-        ]
-      : []),
-  ];
+    unencrypted.length > 0 &&
+      findings.warning(
+        'the connection to Vault outside the cluster is unencrypted, so new values can be intercepted',
+        unencrypted.join(', '),
+        `Use https:// and ${section}.caFile.`,
+      ),
+    'tokenFile' in vault.auth &&
+      findings.warning(
+        'the bot logs in to Vault with a token file, which is meant for development',
+        `${section}.auth.tokenFile`,
+        `Use ${section}.auth.kubernetes with the role that manifests/vault/setup.sh creates.`,
+      ),
+  ].filter((each) => each !== false);
 }
 
 function isUnencrypted(address: string): boolean {

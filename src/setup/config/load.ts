@@ -8,7 +8,7 @@ import { checkFile, describeReadError } from './checked-file.ts';
 import { checkProblems } from './problems/checks.ts';
 import { fleetProblems, grantClusterProblems } from './problems/fleet.ts';
 import { issuerProblems } from './problems/issuers.ts';
-import type { Problem } from './problems/schema.ts';
+import { type Problem, problemIf, within } from './problems/schema.ts';
 import type { SecretSource } from './schema/fields.ts';
 import { Configuration } from './schema/schema.ts';
 
@@ -145,17 +145,11 @@ function toGrants({ grants, groups, clusters: configured }: Configuration): read
 const bareActor = /^(?:[UW][A-Z0-9]{2,20}|\*|terminal|agent)$/;
 
 function groupProblems({ grants, groups }: Configuration): readonly Problem[] {
-  return grants.flatMap(({ to }, index) =>
-    to.flatMap((name, at) =>
-      bareActor.test(name) || Object.hasOwn(groups, name)
-        ? []
-        : [
-            {
-              key: ['grants', index, 'to', at],
-              problem:
-                'must be a group name from the groups section, a Slack user ID (U…), “*”, “terminal” or “agent”',
-            },
-          ],
+  const problem =
+    'must be a group name from the groups section, a Slack user ID (U…), “*”, “terminal” or “agent”';
+  return within(['grants'], grants, ({ to }) =>
+    within(['to'], to, (name) =>
+      problemIf(!bareActor.test(name) && !Object.hasOwn(groups, name), [], problem),
     ),
   );
 }
@@ -163,22 +157,13 @@ function groupProblems({ grants, groups }: Configuration): readonly Problem[] {
 const slackUserId = /^[UW][A-Z0-9]{2,20}$/;
 
 function peopleProblems({ alerts, recovery, groups }: Configuration): readonly Problem[] {
-  const named: readonly (readonly [readonly string[], readonly string[] | undefined])[] = [
-    [['alerts', 'mention'], alerts?.mention],
-    [['recovery', 'shareHolders'], recovery?.shareHolders],
+  const problem = 'must be a group name from the groups section, or a Slack user ID (U…)';
+  const check = (name: string): readonly Problem[] =>
+    problemIf(!slackUserId.test(name) && !Object.hasOwn(groups, name), [], problem);
+  return [
+    ...within(['alerts', 'mention'], alerts?.mention ?? [], check),
+    ...within(['recovery', 'shareHolders'], recovery?.shareHolders ?? [], check),
   ];
-  return named.flatMap(([key, names = []]) =>
-    names.flatMap((name, at) =>
-      slackUserId.test(name) || Object.hasOwn(groups, name)
-        ? []
-        : [
-            {
-              key: [...key, at],
-              problem: 'must be a group name from the groups section, or a Slack user ID (U…)',
-            },
-          ],
-    ),
-  );
 }
 
 function invalid(path: string, faults: readonly string[]): ChatelaineError {

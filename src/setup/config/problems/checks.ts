@@ -15,8 +15,8 @@ import { allChecks } from '../checks.ts';
 import { locateIssuerEntry, pathInMount } from '../issuers.ts';
 import type { IssuerSection } from '../schema/issuers.ts';
 import type { Configuration } from '../schema/schema.ts';
-import { locationProblems, schemeProblems, within } from './issuers.ts';
-import type { Problem } from './schema.ts';
+import { locationProblems, schemeProblems } from './issuers.ts';
+import { type Problem, problemIf, within } from './schema.ts';
 
 export function checkProblems(configuration: Configuration): readonly Problem[] {
   const count = allChecks(configuration).length;
@@ -47,10 +47,6 @@ function listProblems(configuration: Configuration): readonly Problem[] {
       ...typeProblems(check),
     ];
   });
-}
-
-function problemIf(isWrong: boolean, key: readonly string[], problem: string): readonly Problem[] {
-  return isWrong ? [{ key, problem }] : [];
 }
 
 function typeProblems(check: CheckSettings): readonly Problem[] {

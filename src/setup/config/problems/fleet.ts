@@ -9,7 +9,7 @@ import type { ClusterEntry } from '../schema/clusters.ts';
 import type { Configuration } from '../schema/schema.ts';
 import type { VaultSection } from '../schema/vault.ts';
 import { mountListProblems } from './mounts.ts';
-import { formatKey, type Problem } from './schema.ts';
+import { formatKey, type Problem, problemIf, within } from './schema.ts';
 
 export function fleetProblems(configuration: Configuration): readonly Problem[] {
   const { clusters } = configuration;
@@ -21,12 +21,10 @@ export function fleetProblems(configuration: Configuration): readonly Problem[] 
     })),
     ...localProblems(clusters),
     ...mountListProblems(configuration),
-    ...clusters.flatMap((entry, at) =>
-      [...connectionProblems(entry), ...vaultListProblems(configuration, entry)].map(({ key, problem }) => ({
-        key: ['clusters', at, ...key],
-        problem,
-      })),
-    ),
+    ...within(['clusters'], clusters, (entry) => [
+      ...connectionProblems(entry),
+      ...vaultListProblems(configuration, entry),
+    ]),
     ...sameServerProblems(configuration),
   ];
 }
@@ -73,14 +71,11 @@ function vaultProblems(configuration: Configuration): readonly Problem[] {
       })),
     ),
     ...configuration.vaults.flatMap(({ name }, at) =>
-      clusters.length === 0 || used.has(name)
-        ? []
-        : [
-            {
-              key: ['vaults', at],
-              problem: 'isn’t used by any cluster. Add its name to a cluster’s vaults, or remove it',
-            },
-          ],
+      problemIf(
+        clusters.length > 0 && !used.has(name),
+        ['vaults', at],
+        'isn’t used by any cluster. Add its name to a cluster’s vaults, or remove it',
+      ),
     ),
     ...(clusters.length === 0 ? ambiguousUrlProblems(configuration, vaults, ['vaults']) : []),
   ];
@@ -142,19 +137,14 @@ function vaultListProblems(configuration: Configuration, entry: ClusterEntry): r
   const names = vaultNamesOf(configuration, entry);
   const known = all.map(({ name }) => name);
   return [
-    ...names.flatMap((name, at) =>
-      known.includes(name)
-        ? []
-        : [{ key: ['vaults', at], problem: `must be the name of a configured Vault: ${known.join(', ')}` }],
+    ...within(['vaults'], names, (name) =>
+      problemIf(!known.includes(name), [], `must be the name of a configured Vault: ${known.join(', ')}`),
     ),
-    ...(entry.local && !names.includes(configuration.vault.name)
-      ? [
-          {
-            key: ['vaults'],
-            problem: 'must include the main Vault (vault.name), because this is the local cluster',
-          },
-        ]
-      : []),
+    ...problemIf(
+      entry.local && !names.includes(configuration.vault.name),
+      ['vaults'],
+      'must include the main Vault (vault.name), because this is the local cluster',
+    ),
     ...ambiguousUrlProblems(
       configuration,
       all.filter(({ name }) => names.includes(name)),
@@ -182,11 +172,9 @@ export function grantClusterProblems({ grants, clusters }: Configuration): reado
     names.length === 0
       ? 'can only be *, because the configuration lists no clusters'
       : `matches none of the configured clusters: ${names.join(', ')}`;
-  return grants.flatMap((grant, index) =>
-    (grant.clusters ?? []).flatMap((pattern, at) =>
-      pattern === '*' || names.some((name) => matchesPattern(pattern, name))
-        ? []
-        : [{ key: ['grants', index, 'clusters', at], problem }],
+  return within(['grants'], grants, (grant) =>
+    within(['clusters'], grant.clusters ?? [], (pattern) =>
+      problemIf(pattern !== '*' && !names.some((name) => matchesPattern(pattern, name)), [], problem),
     ),
   );
 }

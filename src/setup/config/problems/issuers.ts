@@ -6,7 +6,7 @@ import { allVaults, mountsOf } from '../fleet-layout.ts';
 import { type EntryLocation, locateIssuerEntry, pathInMount } from '../issuers.ts';
 import type { IssuerSection } from '../schema/issuers.ts';
 import type { Configuration } from '../schema/schema.ts';
-import type { Problem } from './schema.ts';
+import { type Problem, problemIf, within } from './schema.ts';
 
 /** A setting that is a problem if an earlier one has the same `value`. */
 interface Claim extends Problem {
@@ -45,17 +45,6 @@ export function issuerProblems(configuration: Configuration): readonly Problem[]
   ];
 }
 
-/** Checks each item of the list at `prefix`. */
-export function within<Item, Found extends Problem>(
-  prefix: readonly string[],
-  items: readonly Item[],
-  check: (item: Item) => readonly Found[],
-): readonly Found[] {
-  return items.flatMap((item, at) =>
-    check(item).map((each) => ({ ...each, key: [...prefix, at, ...each.key] })),
-  );
-}
-
 function settingProblems(
   type: IssuerType,
   given: Partial<Record<IssuerSetting, unknown>>,
@@ -63,11 +52,9 @@ function settingProblems(
 ): readonly Problem[] {
   return names.flatMap((name) => {
     const use = issuerTypes[type].settings[name];
-    if (given[name] === undefined)
-      return use === 'required' ? [{ key: [name], problem: `is required for the type ${type}` }] : [];
-    return use === undefined
-      ? [{ key: [name], problem: `isn’t supported by the type ${type}. Remove it` }]
-      : [];
+    return given[name] === undefined
+      ? problemIf(use === 'required', [name], `is required for the type ${type}`)
+      : problemIf(use === undefined, [name], `isn’t supported by the type ${type}. Remove it`);
   });
 }
 
@@ -102,14 +89,11 @@ function identityProblems(
   entry: IssuerSection['entries'][number],
 ): readonly Problem[] {
   const first = entries.find(({ identity }) => identity === entry.identity) ?? entry;
-  return isDeepStrictEqual(locateIssuerEntry(configuration, first), locateIssuerEntry(configuration, entry))
-    ? []
-    : [
-        {
-          key: ['identity'],
-          problem: 'is also used in another Vault or mount. Give this entry its own identity',
-        },
-      ];
+  return problemIf(
+    !isDeepStrictEqual(locateIssuerEntry(configuration, first), locateIssuerEntry(configuration, entry)),
+    ['identity'],
+    'is also used in another Vault or mount. Give this entry its own identity',
+  );
 }
 
 function claimsOf(configuration: Configuration, { name, type, entries }: IssuerSection): readonly Claim[] {

@@ -14,6 +14,21 @@ export interface Problem {
   readonly isEmpty?: boolean;
 }
 
+export function problemIf(isWrong: boolean, key: Problem['key'], problem: string): readonly Problem[] {
+  return isWrong ? [{ key, problem }] : [];
+}
+
+/** Checks each item of the list at `prefix`. */
+export function within<Item, Found extends Problem>(
+  prefix: readonly string[],
+  items: readonly Item[],
+  check: (item: Item) => readonly Found[],
+): readonly Found[] {
+  return items.flatMap((item, at) =>
+    check(item).map((each) => ({ ...each, key: [...prefix, at, ...each.key] })),
+  );
+}
+
 type Issue = z.core.$ZodIssue;
 
 type RawIssue = z.core.$ZodRawIssue;

@@ -31,14 +31,9 @@ export const KubernetesSection = z
         'The bot’s namespace. The bot stores its locks and the progress of its operations in Kubernetes Lease objects in this namespace. No one else should have write access to these Leases.',
     }),
   })
-  .superRefine(({ kubeconfig, server }, context) => {
-    if (kubeconfig !== undefined && server !== undefined) {
-      context.addIssue({
-        code: 'custom',
-        path: ['server'],
-        message: 'can’t be used together with kubernetes.kubeconfig',
-      });
-    }
+  .refine(({ kubeconfig, server }) => kubeconfig === undefined || server === undefined, {
+    path: ['server'],
+    error: 'can’t be used together with kubernetes.kubeconfig',
   })
   .prefault({})
   .meta({ description: 'Connection to the Kubernetes cluster' });

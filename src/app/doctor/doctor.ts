@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { doctor, doctorAnswer } from '../../../commands/vault/doctor/doctor.ts';
 import { runChecks } from '../../../commands/vault/doctor/run-checks.ts';
+import { flagName } from '../../core/cards/bot-command.ts';
 import { type KnownProduct, renderShellCommandsInCard } from '../../core/cards/commands.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { ClusterName } from '../../core/names/names.ts';
@@ -35,10 +36,12 @@ export async function runDoctor(
   words: readonly string[],
 ): Promise<number> {
   const { rawArgs, errors } = parseWords(doctor, words);
-  if (errors.length > 0 || checkArguments(doctor, rawArgs).args === undefined) {
+  const { args, problems } = checkArguments(doctor, rawArgs);
+  if (errors.length > 0 || args === undefined) {
     const isHelp = words.includes('--help') || words.includes('help');
     const help = helpFor(doctor);
-    const title = `Couldn’t check the installation: ${errors.join('; ')}`;
+    const invalid = Object.entries(problems).map(([key, problem]) => `--${flagName(key)} ${problem}`);
+    const title = `Couldn’t check the installation: ${[...errors, ...invalid].join('; ')}`;
     print(context, reportUsage(isHelp ? help : { ...help, state: 'failure', title }));
     return isHelp ? exitCodes.done : exitCodes.usage;
   }

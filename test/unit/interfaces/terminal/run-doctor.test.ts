@@ -1,8 +1,9 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { stringify } from 'yaml';
+import { doctor } from '../../../../commands/vault/doctor/doctor.ts';
 import { people } from '../../../../playground/slack/seed.ts';
 import { startWorld, type World } from '../../../../playground/world.ts';
 import { doctorArguments, runDoctor } from '../../../../src/app/doctor/doctor.ts';
@@ -166,6 +167,15 @@ describe('chatelaine doctor', () => {
   test('prints one card as JSON', async () => {
     const { text } = await run(await configured(), [], 'json');
     expect((JSON.parse(text) as Card).state).toBe('success');
+  });
+
+  test('says why its schema rejects an argument', async () => {
+    // The schema accepts everything that the parser lets through, so no command line causes this.
+    const rejected = doctor.args.safeParse({ all: 'maybe' });
+    const parse = vi.spyOn(doctor.args, 'safeParse').mockReturnValue(rejected);
+    const { code, text } = await run('unread', ['--all']).finally(() => parse.mockRestore());
+    expect(text).toContain('Couldn’t check the installation: --all must be yes or no');
+    expect(code).toBe(exitCodes.usage);
   });
 
   test('prints its usage', async () => {

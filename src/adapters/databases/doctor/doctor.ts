@@ -1,14 +1,20 @@
 /** Assembles the doctor checks for credentials from the Vault database engine. */
 
-import type { DoctorCheck, Finding } from '../../../core/ports/doctor.ts';
+import { beyondLimit, type DoctorCheck, type Finding } from '../../../core/ports/doctor.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import { checkStandbyReads, type VaultClient } from '../../external-secrets/stores/standby-reads.ts';
 import { listOperatedUsers } from '../operated-users.ts';
-import { type DatabasesCheckOptions, findings, withFallback } from './context.ts';
+import { type DatabasesCheckOptions, findings, maxRoles, withFallback } from './context.ts';
 import { type Credential, findCredentials } from './credentials.ts';
-import { checkLifetimes, checkRevokedOnRead, checkTokens, findShortLived } from './dynamic-roles.ts';
+import {
+  checkLifetimes,
+  checkRevokedOnRead,
+  checkTokens,
+  findShortLived,
+  generatedLogins,
+} from './dynamic-roles.ts';
 import { checkStaleAfterExpiry, checkStaleAfterRotation, findStaleWorkloads } from './stale-workloads.ts';
-import { checkPasswordSetTwice, checkTtl, readRoles } from './static-roles.ts';
+import { checkPasswordSetTwice, checkTtl, readRoles, staticRolesIn } from './static-roles.ts';
 
 /**
  * Checks the credentials that External Secrets reads from the Vault database engine, for anything that would revoke
@@ -41,6 +47,8 @@ export function createDatabasesCheck(options: DatabasesCheckOptions): DoctorChec
         ...checkStaleAfterRotation(stale, roles),
         ...checkStaleAfterExpiry(stale),
         ...checkStandbyReads(clientsOf(logins), replicas),
+        ...beyondLimit('Databases', 'static roles', staticRolesIn(logins).length, maxRoles),
+        ...beyondLimit('Databases', 'dynamic credentials', generatedLogins(logins).length, maxRoles),
         ...unchecked(),
       ];
     },

@@ -30,6 +30,10 @@ export function checkRevokedOnRead(logins: readonly Credential[]): readonly Find
   ];
 }
 
+export function generatedLogins(logins: readonly Credential[]): readonly Credential[] {
+  return logins.filter(({ kind, through }) => kind === 'dynamic' && through.isGenerator);
+}
+
 /** A dynamic user that expires before External Secrets reads the next one. */
 interface ShortLived {
   readonly login: Credential;
@@ -41,8 +45,7 @@ export async function findShortLived(
   logins: readonly Credential[],
   call: Inspection,
 ): Promise<readonly ShortLived[]> {
-  const made = logins.filter(({ kind, through }) => kind === 'dynamic' && through.isGenerator);
-  const found = await pLimit(6).map(made.slice(0, maxRoles), async (login) => {
+  const found = await pLimit(6).map(generatedLogins(logins).slice(0, maxRoles), async (login) => {
     const { longestMs } = (await withFallback(dynamicRole(login.role, call), undefined, call)) ?? {};
     const nextMs = refreshMs(login.reader);
     const isShort = longestMs !== undefined && nextMs !== undefined && longestMs <= nextMs;
@@ -76,7 +79,7 @@ export function checkLifetimes(shortLived: readonly ShortLived[]): readonly Find
  * can't see the token's lifetime.
  */
 export function checkTokens(logins: readonly Credential[]): readonly Finding[] {
-  const made = logins.filter(({ kind, through }) => kind === 'dynamic' && through.isGenerator);
+  const made = generatedLogins(logins);
   const once = made.filter(({ reader }) => refreshMs(reader) === undefined);
   const again = made.filter(({ reader }) => refreshMs(reader) !== undefined);
   return [

@@ -17,14 +17,17 @@ export interface StaticRoleDetails extends StaticRoleStatus {
   readonly path: string;
 }
 
+export function staticRolesIn(logins: readonly Credential[]): readonly StaticRole[] {
+  const ofVault = logins.filter(({ kind }) => kind === 'static').map(({ role }) => role);
+  return uniqueBy(ofVault, credentialsPath);
+}
+
 export async function readRoles(
   { staticRole }: DatabasesCheckOptions,
   logins: readonly Credential[],
   call: Inspection,
 ): Promise<readonly StaticRoleDetails[]> {
-  const ofVault = logins.filter(({ kind }) => kind === 'static').map(({ role }) => role);
-  const roles = uniqueBy(ofVault, credentialsPath);
-  const seen = await pLimit(6).map(roles.slice(0, maxRoles), async (role) => {
+  const seen = await pLimit(6).map(staticRolesIn(logins).slice(0, maxRoles), async (role) => {
     const status = await withFallback(staticRole(role, call), undefined, call);
     return status && { ...status, role, path: `${role.mount}/static-roles/${role.name}` };
   });

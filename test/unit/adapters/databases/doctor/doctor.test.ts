@@ -108,6 +108,24 @@ test('accepts a changing login if Reloader restarts the app', async () => {
   expect(await inspect([reader(), reloaded], { periodMs: 24 * hour })).toEqual([]);
 });
 
+test.each([
+  [50, []],
+  [51, ['static roles', 'dynamic credentials']],
+])('says what it left out of %i credentials of each kind', async (length, kinds) => {
+  const [generator = {}, dynamic] = generated('database/creds/paperless');
+  const readers = Array.from({ length }, (_, index) => [
+    {
+      ...reader({ dataFrom: [{ extract: { key: `static-creds/app-${index}` } }] }),
+      metadata: { namespace: 'home', name: `static-${index}` },
+    },
+    { ...dynamic, metadata: { namespace: 'home', name: `dynamic-${index}` } },
+  ]);
+  const found = await inspect([generator, ...readers.flat()]);
+  expect(found.filter((each) => !each.startsWith(unseenToken))).toEqual(
+    kinds.map((kind) => `unknown: 1 of 51 ${kind} (the doctor checks only 50) → `),
+  );
+});
+
 const unseenToken = 'unknown: whether dynamic database users stay valid until the next refresh';
 
 test.each<[what: string, objects: readonly object[], periodHours: number, wanted: readonly string[]]>([

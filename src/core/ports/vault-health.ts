@@ -5,18 +5,6 @@ import type { Inline } from '../cards/card.ts';
 import { shell } from '../cards/shell-command.ts';
 import { type CertificateProblem, podTarget, type Replica, type VaultFault } from './vault.ts';
 
-export const vaultFaultCauses = [
-  'requests-failing',
-  'requests-hanging',
-  'writes-failing',
-  'rate-limited',
-  'unreachable',
-  'certificate-expired',
-  'certificate-untrusted',
-  'login-refused',
-  'token-refused',
-] as const satisfies readonly VaultFault['cause'][];
-
 export const certificateTitles: Readonly<Record<CertificateProblem, string>> = {
   expired: 'Vault’s TLS certificate has expired',
   untrusted: 'Chatelaine doesn’t trust Vault’s TLS certificate',
@@ -83,6 +71,8 @@ const texts: Readonly<Record<VaultFault['cause'], FaultText>> = {
     advice: 'The token has likely expired or been revoked. Replace it with a valid one.',
   },
 };
+
+export const vaultFaultCauses = Object.keys(texts) as readonly VaultFault['cause'][];
 
 /** Whether Vault serves requests, and only the bot's login is known to fail. */
 export function isLoginFault(fault: Pick<VaultFault, 'cause'> | undefined): boolean {

@@ -42,73 +42,8 @@ export interface RestoreRequest {
   readonly current: number;
 }
 
-export const WorkerFailure = z.enum([
+const failureWords = {
   // Reported by the worker.
-  'conflict',
-  'version-unavailable',
-  'vault-sealed',
-  'vault-unreachable',
-  'vault-login',
-  'vault-denied',
-  'vault-unexpected',
-  'invalid-request',
-  'write-unanswered',
-  'issuer-unreachable',
-  'issuer-denied',
-  'issuer-rate-limited',
-  'issuer-unexpected',
-  'key-limit',
-  'stored-invalid',
-  'wrong-identity',
-  'new-invalid',
-  'lifetime-required',
-  'confirmation-required',
-  'credential-deleted',
-  'apply-unconfirmed',
-  'invalid-settings',
-  'still-in-use',
-  'shared-credential',
-  'other-accounts',
-  'delete-by-hand',
-  'issuer-tls',
-  'admin-missing',
-  'kept-disabled',
-  'expiry-kept',
-  'connection-limit',
-  'change-refused',
-  'not-mariadb',
-  'change-reverted',
-  'accepts-anything',
-  'admin-required',
-  'stored-token',
-  'several-secrets',
-  'old-secret-kept',
-  'settings-changed',
-  'login-not-allowed',
-  // Reported by Kubernetes.
-  'unschedulable',
-  'image-pull',
-  'timed-out',
-  'killed',
-  'job-deleted',
-]);
-
-export type WorkerFailure = z.infer<typeof WorkerFailure>;
-
-export type RestoreOutcome =
-  /** `version` is the new version, which has the old data. */
-  | { readonly state: 'restored'; readonly version: number }
-  /** The worker wrote nothing, and won't. */
-  | { readonly state: 'not-written'; readonly reason: WorkerFailure }
-  /**
-   * The worker stopped without a result, and may have written version `current + 1`: that version exists, or Vault
-   * can't be asked. The bot can't tell who wrote it.
-   */
-  | { readonly state: 'unconfirmed'; readonly reason: WorkerFailure }
-  /** The Job hasn't ended, and may still write. */
-  | { readonly state: 'running' };
-
-const failureWords: Readonly<Record<WorkerFailure, string>> = {
   conflict: 'someone else wrote a newer version first',
   'version-unavailable': 'the earlier version has been deleted or destroyed',
   'vault-sealed': 'Vault is sealed',
@@ -133,19 +68,19 @@ const failureWords: Readonly<Record<WorkerFailure, string>> = {
   'credential-deleted': 'the credential has been deleted at the issuer',
   'apply-unconfirmed': 'the password may have changed, but the worker couldn’t log in with it',
   'invalid-settings': 'the issuer’s URL, options or entry are invalid',
-  'admin-missing': 'the issuer’s admin Secret doesn’t exist, or is missing a key',
+  'still-in-use': 'the old credential may still be in use',
+  'shared-credential': 'another entry still has the old credential, and has to be rotated first',
+  'other-accounts': 'the password was set, but the user has accounts for other hosts',
   'delete-by-hand':
     'the old credential no longer works, but the worker can’t verify its owner, so a person has to delete it at the issuer',
-  'other-accounts': 'the password was set, but the user has accounts for other hosts',
+  'issuer-tls':
+    'the server doesn’t offer TLS with a trusted certificate (see `options.tls` and `caCertificates`)',
+  'admin-missing': 'the issuer’s admin Secret doesn’t exist, or is missing a key',
   'kept-disabled': 'the old key stays disabled, because Garage doesn’t start without its default key',
   'expiry-kept': 'the new password expires on the role’s `VALID UNTIL` date, which a rotation doesn’t change',
   'connection-limit': 'the database user has reached its connection limit',
   'change-refused': 'the database refused the new password',
   'not-mariadb': 'the server isn’t MariaDB, and MySQL isn’t supported',
-  'shared-credential': 'another entry still has the old credential, and has to be rotated first',
-  'still-in-use': 'the old credential may still be in use',
-  'issuer-tls':
-    'the server doesn’t offer TLS with a trusted certificate (see `options.tls` and `caCertificates`)',
   'change-reverted': 'the app didn’t take the new password',
   'accepts-anything': 'the app accepts a made-up value too, so the worker can’t tell whether a change works',
   'admin-required': 'the app doesn’t let this user change its own password',
@@ -158,12 +93,30 @@ const failureWords: Readonly<Record<WorkerFailure, string>> = {
     'other settings of this user or client differ after the change, or couldn’t be read again',
   'login-not-allowed':
     'the app doesn’t allow this kind of login, for example because the account needs a second factor',
+  // Reported by Kubernetes.
   unschedulable: 'the worker’s pod couldn’t be scheduled',
   'image-pull': 'the worker’s image couldn’t be pulled',
   'timed-out': 'the worker’s Job didn’t finish before its deadline',
   killed: 'the worker’s pod was stopped before it finished',
   'job-deleted': 'the worker’s Job was deleted',
-};
+} as const;
+
+export const WorkerFailure = z.enum(Object.keys(failureWords) as (keyof typeof failureWords)[]);
+
+export type WorkerFailure = z.infer<typeof WorkerFailure>;
+
+export type RestoreOutcome =
+  /** `version` is the new version, which has the old data. */
+  | { readonly state: 'restored'; readonly version: number }
+  /** The worker wrote nothing, and won't. */
+  | { readonly state: 'not-written'; readonly reason: WorkerFailure }
+  /**
+   * The worker stopped without a result, and may have written version `current + 1`: that version exists, or Vault
+   * can't be asked. The bot can't tell who wrote it.
+   */
+  | { readonly state: 'unconfirmed'; readonly reason: WorkerFailure }
+  /** The Job hasn't ended, and may still write. */
+  | { readonly state: 'running' };
 
 /** A clause that can follow "because" or a colon. */
 export function describeWorkerFailure(reason: WorkerFailure): string {

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import type { Call } from '../core/async/call.ts';
 import type { Clock } from '../core/clock.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
-import type { Lease, Leases } from '../core/ports/leases.ts';
+import { ignoreConflict, type Lease, type Leases } from '../core/ports/leases.ts';
 import { describeDuration } from '../core/time.ts';
 import { isAbandoned } from './journal/abandoned.ts';
 import { JournalEntry, journalName, journals, phaseOf } from './journal/entry.ts';
@@ -72,14 +72,9 @@ async function acquireLock(options: LockOptions, lock: Lock, owner: LockOwner, c
     if (current === undefined) continue;
     if (current.owner === owner.id) return current;
     await assertFree(options, lock, current, call);
-    try {
-      return await options.records.leases.replace(
-        { ...current, ...wanted, transitions: current.transitions + 1 },
-        call,
-      );
-    } catch (error) {
-      if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
-    }
+    const next = { ...current, ...wanted, transitions: current.transitions + 1 };
+    const taken = await options.records.leases.replace(next, call).catch(ignoreConflict);
+    if (taken !== undefined) return taken;
   }
   throw lockedError(lock);
 }

@@ -5,8 +5,13 @@ import { backoff } from '../core/async/backoff.ts';
 import { type Call, within } from '../core/async/call.ts';
 import { waitUntil } from '../core/async/poll.ts';
 import type { Clock } from '../core/clock.ts';
-import { isKnownError } from '../core/errors.ts';
-import type { Lease, Leases, NewLease, ShortLock } from '../core/ports/leases.ts';
+import {
+  ignoreConflict,
+  type Lease,
+  type Leases,
+  type NewLease,
+  type ShortLock,
+} from '../core/ports/leases.ts';
 
 /** The owner's requests are aborted this long after it asked for the lock. */
 const holdMs = 10_000;
@@ -65,11 +70,6 @@ function acquirer(
     const transitions = current.transitions + 1;
     return leases.replace({ ...current, ...wanted, transitions }, call).catch(ignoreConflict);
   };
-}
-
-function ignoreConflict(error: unknown): undefined {
-  if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
-  return undefined;
 }
 
 /** Runs even if the call was aborted. A failure only makes the next writer wait. */

@@ -1,7 +1,7 @@
 /** Defines the configured templates for the paths of new secrets. */
 
 import { z } from 'zod';
-import { type PlainObjectName, VaultPath } from './names.ts';
+import { type PlainObjectName, VaultPath, validatedString } from './names.ts';
 
 /*
  * The configured template for the location of new files in the repository:
@@ -26,13 +26,7 @@ function templateProblem(template: string): string | undefined {
 }
 
 /** A file path relative to the repository root, with the placeholders `{namespace}` and `{app}`. */
-export const PathTemplate = z
-  .string()
-  .superRefine((text, context) => {
-    const problem = templateProblem(text);
-    if (problem !== undefined) context.addIssue({ code: 'custom', message: problem });
-  })
-  .brand<'PathTemplate'>();
+export const PathTemplate = validatedString(templateProblem).brand<'PathTemplate'>();
 
 export type PathTemplate = z.infer<typeof PathTemplate>;
 

@@ -1,6 +1,7 @@
 /** The port for the Leases in the bot's namespace. */
 
 import type { Call } from '../async/call.ts';
+import { isKnownError } from '../errors.ts';
 
 /** Leases in the bot's own namespace, with the API server's optimistic concurrency. */
 export interface Leases {
@@ -18,6 +19,12 @@ export interface Leases {
    * kubernetes-conflict.
    */
   remove(lease: Lease, call: Call): Promise<void>;
+}
+
+/** A handler for a write's `catch`, for when someone else may have changed or removed the Lease first. */
+export function ignoreConflict(error: unknown): undefined {
+  if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
+  return undefined;
 }
 
 /** Runs a few requests while no other bot pod or CLI runs any for the same key. `work` must use the call that it gets. */

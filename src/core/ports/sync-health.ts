@@ -5,6 +5,7 @@ import type { Inline } from '../cards/card.ts';
 import { type ShellCommand, shell } from '../cards/shell-command.ts';
 import { ClusterName, formatObjectName, Namespace, type ObjectName, ResourceName } from '../names/names.ts';
 import { count } from '../text.ts';
+import { uniqueBy } from '../unique-by.ts';
 
 /** Threat: a tenant picks a name that runs code in the shell of the admin who pastes the advice. */
 const plainName = z.string().regex(/^[\w./-]{1,253}$/);
@@ -131,10 +132,7 @@ export function joinOutages(all: readonly SyncHealth[]): readonly SyncOutage[] {
   return [...parts.values()].flatMap(([first, ...others]) => {
     if (first === undefined || others.length === 0) return first ?? [];
     const secrets = [first, ...others].flatMap((each) => each.secrets);
-    return {
-      ...first,
-      secrets: [...new Map(secrets.map((each) => [formatObjectName(each), each])).values()],
-    };
+    return { ...first, secrets: uniqueBy(secrets, formatObjectName) };
   });
 }
 

@@ -1,7 +1,7 @@
 /** Finds a certificate by name, among those that the actor may read. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { locate, noFocus, qualifiedName } from '../../core/names/locate.ts';
 import { type Actor, formatObjectName } from '../../core/names/names.ts';
@@ -45,12 +45,9 @@ export async function certificatesNamed(
   { actor, certificates, permissions, call }: CertificateSearch,
   target: string,
 ): Promise<readonly Certificate[]> {
-  const result = await certificates.list(call).catch((error: unknown) => {
-    // Treat an error as "no certificates". The user probably asked for a secret, so an error about certificates would
-    // only confuse them.
-    if (isRecoverable(error, call)) return undefined;
-    throw error;
-  });
+  // Treat an error as "no certificates". The user probably asked for a secret, so an error about certificates would
+  // only confuse them.
+  const result = await certificates.list(call).catch(fallBackTo(undefined, call));
   if (result?.state !== 'installed') return [];
   return result.certificates
     .filter(({ namespace }) => permissions.allows(actor, 'read', { namespace }))

@@ -25,6 +25,7 @@ import type { SecretRead, SecretSync, SyncedSecret } from '../../core/ports/secr
 import { credentialsPath, type DynamicRole, newUserPath, type StaticRole } from '../../core/ports/vault.ts';
 import type { Workload, Workloads } from '../../core/ports/workloads.ts';
 import { quote } from '../../core/sanitize.ts';
+import { uniqueBy } from '../../core/unique-by.ts';
 import type { Permission, Permissions } from './permissions.ts';
 import { namesakesOf, oneSecretOf } from './same-name.ts';
 import { explainUnsupportedKeys } from './unsupported-paths.ts';
@@ -445,17 +446,15 @@ function secretOf(
   target: SyncedSecret,
   paths: readonly VaultPath[],
 ): Secret {
-  const readers = new Map<string, SyncedSecret>();
-  for (const path of paths) {
-    for (const reader of secretSync.readersOf(path)) readers.set(formatObjectName(reader), reader);
-  }
   const { staticRoles = [], dynamicRoles = [] } = target;
-  for (const role of staticRoles) {
-    for (const reader of secretSync.readersOfRole(role)) readers.set(formatObjectName(reader), reader);
-  }
-  // A dynamic role creates separate database users for each ExternalSecret. So a change affects only the target, and
-  // not the other ExternalSecrets that use the same role.
-  if (dynamicRoles.length > 0) readers.set(formatObjectName(target), target);
+  const found = [
+    ...paths.flatMap((path) => secretSync.readersOf(path)),
+    ...staticRoles.flatMap((role) => secretSync.readersOfRole(role)),
+    // A dynamic role creates separate database users for each ExternalSecret. So a change affects only the target, and
+    // not the other ExternalSecrets that use the same role.
+    ...(dynamicRoles.length > 0 ? [target] : []),
+  ];
+  const byCluster = Map.groupBy(uniqueBy(found, formatObjectName), (each) => locate(noFocus, each).cluster);
   return {
     name: formatObjectName(target),
     target,
@@ -468,9 +467,7 @@ function secretOf(
       ...dynamicRoles.map(newUserPath),
     ].join(', '),
     // Sort by name only within each cluster, to keep the rollout order in which `secretSync` lists the clusters.
-    readers: [...Map.groupBy(readers.values(), (each) => locate(noFocus, each).cluster).values()].flatMap(
-      (group) => group.toSorted(byName),
-    ),
+    readers: [...byCluster.values()].flatMap((group) => group.toSorted(byName)),
   };
 }
 

@@ -15,7 +15,7 @@ import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import { refuseWriteInDryRun } from '../../core/plan.ts';
-import type { Lease, Leases, NewLease } from '../../core/ports/leases.ts';
+import { ignoreConflict, type Lease, type Leases, type NewLease } from '../../core/ports/leases.ts';
 import { type RejectedRecord, rejectedError } from './rejected.ts';
 import { type Signer, type SigningKeys, signers, type TerminalSigner } from './signature.ts';
 import { beforeRestore, kindLabel, LeaseSignatures, recordAnnotation } from './signed-lease.ts';
@@ -239,10 +239,8 @@ export class RecordStore {
         this.#signatures.isSignedWithCurrentKey(lease)
       )
         continue;
-      await this.signAgain(lease, call).catch((error: unknown) => {
-        // Another process saved the record in the meantime, which signed it.
-        if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
-      });
+      // After a conflict, another process has saved the record, which signed it.
+      await this.signAgain(lease, call).catch(ignoreConflict);
     }
   }
 
@@ -404,13 +402,8 @@ export class Records<T> {
   async #replace(lease: Lease, record: T, call: Call): Promise<StoredRecord<T> | undefined> {
     const renewed = { ...lease, renewTime: this.#store.timestamp() };
     const wanted = this.#store.encode(this.#kind, renewed, record, lease);
-    try {
-      const changed = await this.#store.leases.replace(wanted, call);
-      return { record, lease: changed };
-    } catch (error) {
-      if (isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) return undefined;
-      throw error;
-    }
+    const changed = await this.#store.leases.replace(wanted, call).catch(ignoreConflict);
+    return changed && { record, lease: changed };
   }
 
   /** Creates or changes a record. `before` is the result of `get`. */

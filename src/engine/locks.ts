@@ -8,6 +8,7 @@ import { ignoreConflict, type Lease, type Leases } from '../core/ports/leases.ts
 import { describeDuration } from '../core/time.ts';
 import { isAbandoned } from './journal/abandoned.ts';
 import { JournalEntry, journalName, journals, phaseOf } from './journal/entry.ts';
+import type { Lock } from './operation.ts';
 import { labelsFor, type RecordStore } from './records/records.ts';
 import { describeRejected, type RejectedRecord, remedyFor } from './records/rejected.ts';
 
@@ -37,11 +38,6 @@ export async function acquireLocks(options: LockOptions, owner: LockOwner, call:
       await releaseLocks(options, owner, call).catch(() => undefined);
     throw error;
   }
-}
-
-interface Lock {
-  readonly key: string;
-  readonly what: string;
 }
 
 /*

@@ -30,6 +30,7 @@ import type { Permissions } from './permissions/permissions.ts';
 import type { Secrets } from './permissions/visible-secrets.ts';
 import type { RecordStore } from './records/records.ts';
 import { safeParseStored } from './records/unknown-fields.ts';
+import type { StoredError } from './stored-error.ts';
 
 /** An operation without its steps, which may depend on services that the caller doesn't have. */
 export interface OperationType<State extends z.ZodObject = z.ZodObject> {
@@ -341,13 +342,7 @@ export interface OperationStatus {
   readonly takenOver: number;
   /** Whether the requester may see the names of the objects in a namespace (default: in all). */
   readonly maySee?: (namespace: string) => boolean;
-  readonly fault?: {
-    readonly code: string;
-    readonly activity: string;
-    readonly problem: string;
-    readonly state: string;
-    readonly next: string;
-  };
+  readonly fault?: Readonly<z.infer<typeof StoredError>>;
 }
 
 /** The data for the metrics of a finished operation. */

@@ -275,11 +275,12 @@ function onlyOne(
 }
 
 function findByFullName(
-  { actor, secretSync, permissions }: SecretsOptions,
+  options: SecretsOptions,
   { cluster, target }: TypedName,
   permission: Permission,
   visible: readonly SyncedSecret[],
 ): SyncedSecret {
+  const { actor, secretSync, permissions } = options;
   const objectName = parseFullName(target);
   // Check the permission first, so that the error doesn't reveal what is in the namespace.
   permissions.require(actor, permission, { namespace: objectName.namespace });
@@ -299,7 +300,7 @@ function findByFullName(
   if (found !== undefined) return found;
   const owner = secretSync.secretOwners(objectName.namespace, objectName.name).find(mayKnow);
   if (owner !== undefined) throw notInMount(target, secretSync, owner);
-  throw noSuchSecret(target, similarNames(secretSync, permissions, actor, objectName));
+  throw noSuchSecret(target, similarNames(options, objectName));
 }
 
 function parseFullName(target: string): ObjectName {
@@ -377,9 +378,7 @@ function noSuchSecret(target: string, similarNames: readonly string[]): Chatelai
 
 /** Secrets of the same name in other namespaces, or else the most similar name. */
 function similarNames(
-  secretSync: SecretSync,
-  permissions: Permissions,
-  actor: Actor,
+  { secretSync, permissions, actor }: SecretsOptions,
   name: ObjectName,
 ): readonly string[] {
   const visible = secretSync.externalSecrets().filter((each) => canRead(permissions, actor, each));

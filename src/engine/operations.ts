@@ -51,6 +51,10 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     durationSeconds: options.leaseSeconds,
   };
 
+  function callFor({ requestId, actor }: Pick<JournalEntry, 'requestId' | 'actor'>): Call {
+    return { signal: stop.signal, requestId, actor };
+  }
+
   function findOperation(kind: string): Operation {
     const found = kinds.get(kind);
     if (found !== undefined) return found;
@@ -82,8 +86,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
       } while (journal.entry.phase !== 'closed' && !journal.removed);
     } finally {
       journal.stopRenewing();
-      // At shutdown, release the journal so that the next pod needn't wait for the lease to expire.
-      if (stop.signal.aborted) await journal.release(withShortTimeout(call));
+      await handOver(journal);
     }
   }
 
@@ -113,15 +116,13 @@ export function createOperations(options: OperationsOptions): RunningOperations 
 
   /** Continues with whatever the journal has left to do. Never rejects. */
   async function runInBackground(journal: Journal): Promise<void> {
-    const { id } = journal;
-    const { requestId, actor } = journal.entry;
-    const call: Call = { signal: stop.signal, requestId, actor };
+    const call = callFor(journal.entry);
     try {
       await track<unknown>(journal.entry.kind === requestKind ? answer(journal) : run(journal, call));
     } catch (error) {
       // When a pod stops, it is normal for it to leave its work to the others.
       options.log[stop.signal.aborted ? 'info' : 'warn'](
-        { requestId, operation: id, reason: describeUnknown(error) },
+        { requestId: call.requestId, operation: journal.id, reason: describeUnknown(error) },
         'operation left again',
       );
     }
@@ -131,11 +132,9 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     asked,
     ...request
   }: Parameters<Operations['receive']>[0]): Promise<StoredRequest | undefined> {
-    const { actor, requestId } = request;
     const start = { ...request, kind: requestKind, state: { asked }, locks: [] };
-    const entry = createEntry(start, new Date(options.clock.now()).toISOString());
-    const call: Call = { signal: stop.signal, requestId, actor };
-    const journal = await within(call, receiveTimeoutMs, 'saving this request', (brief) =>
+    const entry = createEntry(start, options.clock.now());
+    const journal = await within(callFor(request), receiveTimeoutMs, 'saving this request', (brief) =>
       createJournal(start, entry, brief, { ...journalOptions, createTimeoutMs: receiveTimeoutMs / 2 }),
     );
     return journal === undefined ? undefined : toStoredRequest(journal);
@@ -144,7 +143,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   function toStoredRequest(journal: Journal): StoredRequest {
     const { requestId, actor, replyTo, state, fault } = journal.entry;
     const { asked, answer: card } = state as Pick<StoredRequest, 'asked'> & { readonly answer?: StoredCard };
-    const call: Call = { signal: stop.signal, requestId, actor };
+    const call = callFor(journal.entry);
     const isOpen = (): boolean => received.get(journal.id) === journal;
     received.set(journal.id, journal);
     journal.startRenewing(call);
@@ -187,9 +186,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
 
   /** At shutdown, releases the journal so that the next pod needn't wait for the lease to expire. */
   async function handOver(journal: Journal): Promise<void> {
-    const { requestId, actor } = journal.entry;
-    if (stop.signal.aborted)
-      await journal.release(withShortTimeout({ signal: stop.signal, requestId, actor }));
+    if (stop.signal.aborted) await journal.release(withShortTimeout(callFor(journal.entry)));
   }
 
   /** Returns undefined if this request already has a journal. */
@@ -210,12 +207,9 @@ export function createOperations(options: OperationsOptions): RunningOperations 
 
   async function claim(
     request: Parameters<Operations['claim']>[0],
-    call: Call = { signal: stop.signal, requestId: request.requestId, actor: request.actor },
+    call = callFor(request),
   ): Promise<boolean> {
-    const entry = createEntry(
-      { ...request, state: {}, locks: [] },
-      new Date(options.clock.now()).toISOString(),
-    );
+    const entry = createEntry({ ...request, state: {}, locks: [] }, options.clock.now());
     try {
       await Journal.begin(journalOptions, request.id, { ...entry, phase: 'closed' }, call);
       return true;
@@ -290,11 +284,11 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   }
 
   async function start(request: StartRequest): Promise<Card | undefined> {
-    const call: Call = { signal: stop.signal, requestId: request.requestId, actor: request.actor };
+    const call = callFor(request);
     const operation = findOperation(request.kind);
     operation.state.parse(request.state);
     const state = toStored(operation.state, request.state);
-    const entry = createEntry({ ...request, state }, new Date(options.clock.now()).toISOString());
+    const entry = createEntry({ ...request, state }, options.clock.now());
     const journal = await prepare(request, entry, call);
     if (journal === undefined) return undefined;
     received.delete(request.id);
@@ -308,7 +302,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
       if (isKnownError(error, 'lease-lost')) return undefined;
       throw error;
     } finally {
-      if (stop.signal.aborted) await journal.release(withShortTimeout(call));
+      await handOver(journal);
     }
   }
 
@@ -399,7 +393,7 @@ function journalNotRemoved(error: ChatelaineError): ChatelaineError {
   });
 }
 
-function createEntry(request: StartRequest, startedAt: string): JournalEntry {
+function createEntry(request: StartRequest, now: number): JournalEntry {
   return {
     kind: request.kind,
     requestId: request.requestId,
@@ -410,7 +404,7 @@ function createEntry(request: StartRequest, startedAt: string): JournalEntry {
     view: request.view,
     ...(request.answers && { answers: request.answers }),
     ...(request.notes?.length ? { notes: [...request.notes] } : {}),
-    startedAt,
+    startedAt: new Date(now).toISOString(),
     locks: [...request.locks].toSorted((a, b) => a.key.localeCompare(b.key)),
     step: 0,
     phase: 'working',

@@ -340,8 +340,7 @@ class OperationRun {
       const until = new Date(this.#options.clock.now() + watchMs).toISOString();
       await this.#journal.save(watchMs > 0 ? { watch: { until } } : { phase: 'closed' }, this.#call);
     }
-    this.#reportEnd(card);
-    return { card, shown, kind: this.#operation.kind, state: this.#state, fault: this.#journal.entry.fault };
+    return this.#reportEnd(card, shown);
   }
 
   async watch(): Promise<void> {
@@ -415,14 +414,7 @@ class OperationRun {
     const card = this.message.card(endedBy);
     await this.#release(this.#shutdownCall);
     const shown = await this.message.showLast(card, this.#shutdownCall);
-    this.#reportEnd(card);
-    return {
-      card,
-      shown,
-      kind: this.#operation.kind,
-      state: this.#state,
-      fault: endedBy ?? this.#journal.entry.fault,
-    };
+    return this.#reportEnd(card, shown, endedBy);
   }
 
   /**
@@ -534,13 +526,15 @@ class OperationRun {
     }
   }
 
-  #reportEnd({ state: outcome }: Card): void {
+  #reportEnd(card: Card, shown: boolean, endedBy?: JournalEntry['fault']): OperationResult {
+    const outcome = card.state;
     const { fault, tookMs = 0 } = this.#journal.entry;
     const { kind } = this.#operation;
     const code = fault?.code;
     this.#options.log.info({ ...this.#fields(), outcome, code, ms: tookMs }, 'operation ended');
     const timeToVerifyMs = this.#operation.timeToVerifyMs?.(this.#state);
     this.#options.onEnd?.({ kind, outcome, code, tookMs, timeToVerifyMs });
+    return { card, shown, kind, state: this.#state, fault: endedBy ?? fault };
   }
 
   #toStoredErrorOrRethrow(error: unknown): JournalEntry['fault'] {

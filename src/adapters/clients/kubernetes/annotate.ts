@@ -6,14 +6,13 @@ import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import { type Annotation, type KubernetesApi, ownAnnotations, restartAnnotation } from './api.ts';
 import { unexpectedResponse } from './errors.ts';
+import { StringMap } from './fields.ts';
 
 /** An object's cached state, which is enough to attempt the annotation without reading the object first. */
 export interface KnownState {
   readonly resourceVersion: string;
   readonly mark?: string;
 }
-
-const StringMap = z.record(z.string(), z.string()).optional();
 
 /** An annotated object with its complete metadata, which is needed to verify a sync. */
 const Annotated = z.object({
@@ -44,7 +43,7 @@ const maxAttempts = 3;
  */
 export async function annotateOnce(
   api: KubernetesApi,
-  { check, ...change }: CheckedAnnotation,
+  change: CheckedAnnotation,
   known: KnownState | undefined,
   call: Call,
 ): Promise<Annotated> {
@@ -52,7 +51,7 @@ export async function annotateOnce(
   let previous: KnownState | undefined;
   for (let attempt = 1; ; attempt += 1) {
     if (state === undefined || state.mark === change.mark) {
-      const object = await readChecked(api, { check, ...change }, call);
+      const object = await readChecked(api, change, call);
       state = stateOf(change, object);
       if (state.mark === change.mark) return object;
     }

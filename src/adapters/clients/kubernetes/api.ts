@@ -96,121 +96,47 @@ const fieldManager = 'chatelaine';
  */
 export const restartManagerPrefix = `${fieldManager}/`;
 
-const mergePatch = 'application/merge-patch+json';
+const dryRunQuery = { dryRun: 'All', fieldManager };
+
+const writeMethods = {
+  create: { method: 'POST' },
+  update: { method: 'PUT' },
+  patch: { method: 'PATCH', contentType: 'application/merge-patch+json' },
+} as const;
 
 /** Each method throws whatever `send` throws. */
 export function createApi(send: Send): KubernetesApi {
   return {
-    get: (where, activity, call, query) =>
-      send(
-        {
-          method: 'GET',
-          verb: where.name === undefined ? 'list' : 'get',
-          where,
-          activity,
-          path: pathOf(where),
-          query,
-        },
-        call,
-      ),
-    annotate: ({ where, what, mark, resourceVersion, activity }, call) =>
-      send(
-        {
-          method: 'PATCH',
-          verb: 'patch',
-          where,
-          activity,
-          path: pathOf(where),
-          query: { fieldManager },
-          contentType: mergePatch,
-          body: annotationPatch({ what, mark, resourceVersion }),
-        },
-        call,
-      ),
+    get(where, activity, call, query) {
+      const verb = where.name === undefined ? 'list' : 'get';
+      return send({ method: 'GET', verb, where, activity, path: pathOf(where), query }, call);
+    },
+    annotate: (change, call) => send(writeRequest('patch', change, annotationPatch(change)), call),
     setRestartAt: (change, call) => send(restartAtRequest(change), call),
     async replaceConditions({ where, conditions, resourceVersion, activity }, call) {
       const body = { metadata: { resourceVersion }, status: { conditions } };
-      const status = { ...where, subresource: 'status' } as const;
-      const query = { fieldManager };
-      await send(
-        {
-          method: 'PATCH',
-          verb: 'patch',
-          where: status,
-          activity,
-          path: pathOf(status),
-          query,
-          contentType: mergePatch,
-          body,
-        },
-        call,
-      );
+      await send(writeRequest('patch', { where: { ...where, subresource: 'status' }, activity }, body), call);
     },
     async tryPatch(where, body, activity, call) {
-      const query = { dryRun: 'All', fieldManager };
-      const path = pathOf(where);
-      await send(
-        { method: 'PATCH', verb: 'patch', where, activity, path, query, contentType: mergePatch, body },
-        call,
-      );
+      await send(writeRequest('patch', { where, activity }, body, dryRunQuery), call);
     },
-    createLease: (where, body, call) => send(createLeaseRequest(where, body, { fieldManager }), call),
+    createLease: (where, body, call) => send(writeRequest('create', savingLease(where), body), call),
     tryLease: (where, body, call) =>
-      send(createLeaseRequest(where, body, { fieldManager, dryRun: 'All' }), call),
-    replaceLease: (where, body, call) =>
-      send(
-        {
-          method: 'PUT',
-          verb: 'update',
-          ...describeLeaseRequest(where, 'saving'),
-          path: pathOf(where),
-          query: { fieldManager },
-          body,
-        },
-        call,
-      ),
+      send(writeRequest('create', savingLease(where), body, { fieldManager, dryRun: 'All' }), call),
+    replaceLease: (where, body, call) => send(writeRequest('update', savingLease(where), body), call),
     async removeLease(where, { uid, resourceVersion }, call) {
       const preconditions = { uid, resourceVersion };
       const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions };
-      await send(
-        {
-          method: 'DELETE',
-          verb: 'delete',
-          ...describeLeaseRequest(where, 'removing'),
-          path: pathOf(where),
-          body,
-        },
-        call,
-      );
+      const activity = `removing ${describeResource(where)}`;
+      await send({ method: 'DELETE', verb: 'delete', where, activity, path: pathOf(where), body }, call);
     },
     createJob: (where, body, call) =>
-      send(
-        {
-          method: 'POST',
-          verb: 'create',
-          where,
-          activity: 'creating a Job',
-          path: pathOf(where),
-          query: { fieldManager },
-          body,
-        },
-        call,
-      ),
+      send(writeRequest('create', { where, activity: 'creating a Job' }, body), call),
     async tryJob(where, body, activity, call) {
-      const query = { dryRun: 'All', fieldManager };
-      await send({ method: 'POST', verb: 'create', where, activity, path: pathOf(where), query, body }, call);
+      await send(writeRequest('create', { where, activity }, body, dryRunQuery), call);
     },
     async version(call) {
-      const answer = await send(
-        {
-          method: 'GET',
-          verb: 'get',
-          where: 'version',
-          activity: 'reading the Kubernetes version',
-          path: '/version',
-        },
-        call,
-      );
+      const answer = await send(discoveryRequest('/version', 'reading the Kubernetes version'), call);
       return z.object({ gitVersion: z.string() }).safeParse(answer).data?.gitVersion ?? 'unknown';
     },
     review(kind, spec, activity, call) {
@@ -221,16 +147,7 @@ export function createApi(send: Send): KubernetesApi {
       return send({ method: 'POST', verb: 'create', where, activity, path, body, isReadOnly: true }, call);
     },
     discover: (group, call) =>
-      send(
-        {
-          method: 'GET',
-          verb: 'get',
-          where: 'version',
-          activity: `listing the API resources in ${group}`,
-          path: `/apis/${group}`,
-        },
-        call,
-      ),
+      send(discoveryRequest(`/apis/${group}`, `listing the API resources in ${group}`), call),
   };
 }
 
@@ -253,55 +170,41 @@ export const ownAnnotations = {
  */
 export const restartAnnotation = 'chatelaine.dev/restarted-by';
 
-function annotationPatch({
-  what,
-  mark,
-  resourceVersion,
-}: Pick<Annotation, 'what' | 'mark' | 'resourceVersion'>): object {
+function annotationPatch({ what, mark, resourceVersion }: Annotation): object {
   if (what !== 'restart')
     return { metadata: { resourceVersion, annotations: { [ownAnnotations[what]]: mark } } };
   const annotations = { [restartAnnotation]: mark };
   return { metadata: { resourceVersion }, spec: { template: { metadata: { annotations } } } };
 }
 
-function restartAtRequest({
-  where,
-  restartAt,
-  mark,
-  resourceVersion,
-  activity,
-  isDryRun,
-}: RestartAtChange): ApiRequest {
+function restartAtRequest(change: RestartAtChange): ApiRequest {
+  const { restartAt, mark, resourceVersion, isDryRun } = change;
   const spec = { restartAt: new Date(restartAt).toISOString().replace('.000Z', 'Z') };
-  return {
-    method: 'PATCH',
-    verb: 'patch',
-    where,
-    activity,
-    path: pathOf(where),
-    query: { fieldManager: `${restartManagerPrefix}${mark}`, ...(isDryRun === true && { dryRun: 'All' }) },
-    contentType: mergePatch,
-    body: { metadata: { resourceVersion }, spec },
+  const query = {
+    fieldManager: `${restartManagerPrefix}${mark}`,
+    ...(isDryRun === true && { dryRun: 'All' }),
   };
+  return writeRequest('patch', change, { metadata: { resourceVersion }, spec }, query);
 }
 
-function createLeaseRequest(
-  where: LeaseRef,
+type WriteTarget = Pick<Annotation, 'where' | 'activity'>;
+
+function writeRequest(
+  verb: keyof typeof writeMethods,
+  { where, activity }: WriteTarget,
   body: unknown,
-  query: Readonly<Record<string, string>>,
+  query: ApiRequest['query'] = { fieldManager },
 ): ApiRequest {
-  return {
-    method: 'POST',
-    verb: 'create',
-    ...describeLeaseRequest(where, 'saving'),
-    path: pathOf(where),
-    query,
-    body,
-  };
+  return { ...writeMethods[verb], verb, where, activity, path: pathOf(where), query, body };
 }
 
-function describeLeaseRequest(where: ResourceRef, activity: string) {
-  return { where, activity: `${activity} ${describeResource(where)}` };
+function savingLease(where: LeaseRef): WriteTarget {
+  return { where, activity: `saving ${describeResource(where)}` };
+}
+
+/** A request about the API itself, which names no object. */
+export function discoveryRequest(path: string, activity: string): ApiRequest {
+  return { method: 'GET', verb: 'get', where: 'version', activity, path };
 }
 
 /** Returns the response, or undefined if the object or its kind doesn't exist. */

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
 import type { FetchSchema } from '../../../core/ports/cluster.ts';
-import { undefinedIfMissing } from './api.ts';
+import { discoveryRequest, undefinedIfMissing } from './api.ts';
 import type { Send } from './request.ts';
 
 /**
@@ -21,16 +21,8 @@ export async function readSchema(
 const apiGroups = { ExternalSecret: 'external-secrets.io', Certificate: 'cert-manager.io' } as const;
 
 function fetchOpenApi(send: Send, kind: keyof typeof apiGroups, call: Call): Promise<unknown> {
-  return send(
-    {
-      method: 'GET',
-      verb: 'get',
-      where: 'version',
-      activity: `reading the OpenAPI schema for ${kind}`,
-      path: `/openapi/v3/apis/${apiGroups[kind]}/v1`,
-    },
-    call,
-  );
+  const path = `/openapi/v3/apis/${apiGroups[kind]}/v1`;
+  return send(discoveryRequest(path, `reading the OpenAPI schema for ${kind}`), call);
 }
 
 const OpenApiDocument = z.object({

@@ -2,9 +2,8 @@
 
 import { z } from 'zod';
 import type { Clock } from '../../../core/clock.ts';
-import { trimEndSlashes } from '../../../core/text.ts';
 import { type Transport, withTimeout } from '../http.ts';
-import { replicaTimeoutMs } from './replicas.ts';
+import { replicaTimeoutMs, statusRequest } from './replicas.ts';
 
 const Progress = z.object({ raft_applied_index: z.number().positive() });
 
@@ -14,10 +13,9 @@ export async function fetchAppliedIndex(
   { transport, clock }: { readonly transport: Pick<Transport, 'send'>; readonly clock: Clock },
   signal: AbortSignal,
 ): Promise<number | undefined> {
-  const url = `${trimEndSlashes(address)}/v1/sys/leader`;
   try {
     const { body } = await withTimeout(clock, signal, replicaTimeoutMs, (limited) =>
-      transport.send({ method: 'GET', url, headers: { 'x-vault-request': 'true' }, signal: limited }),
+      transport.send(statusRequest(address, 'sys/leader', limited)),
     );
     return Progress.safeParse(body).data?.raft_applied_index;
   } catch {

@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import { ChatelaineError, type ErrorCode } from '../../../core/errors.ts';
 import type { HttpResponse } from '../http.ts';
-import { isFromVault, type RequestInfo, responseError, unexpectedResponseError } from './errors.ts';
+import { isFromVault, parseResponse, type RequestInfo, responseError } from './errors.ts';
 import { apiPath, sendRequest, type VaultConnection } from './request.ts';
 import { AuthResponse, Renewal, TokenLookup } from './schemas.ts';
 
@@ -49,17 +49,10 @@ export async function lookUpToken(
     capability: 'read',
     writes: false,
   };
-  const response = await sendRequest(
-    connection,
-    info,
-    { method: 'GET', path: info.path, headers: { 'x-vault-token': token } },
-    signal,
-  );
+  const request = { method: 'GET', path: info.path, headers: { 'x-vault-token': token } } as const;
+  const response = await sendRequest(connection, info, request, signal);
   if (response.status === 403) return onRefusal?.(response);
-  if (response.status !== 200) throw responseError(info, response);
-  const lookup = TokenLookup.safeParse(response.body);
-  if (!lookup.success) throw unexpectedResponseError(info, response);
-  const { ttl, renewable, policies, expire_time: ends } = lookup.data.data;
+  const { ttl, renewable, policies, expire_time: ends } = parseResponse(info, TokenLookup, response).data;
   // Vault reports 0 both for a token that never expires and in the last second of one that does.
   return {
     policies: policies ?? [],
@@ -109,9 +102,8 @@ export async function logIn(
   const request = { method: 'POST', path, json: { role: auth.role, jwt } } as const;
   const response = await sendRequest(connection, info, request, signal);
   if (response.status !== 200) throw refusedAuth(info, auth, response);
-  const login = AuthResponse.safeParse(response.body);
-  if (!login.success) throw unexpectedResponseError(info, response);
-  const { client_token: token, policies, lease_duration: ttl, renewable } = login.data.auth;
+  const login = parseResponse(info, AuthResponse, response);
+  const { client_token: token, policies, lease_duration: ttl, renewable } = login.auth;
   return { token, policies: policies ?? [], ttl: ttl * 1000, renewable };
 }
 
@@ -215,17 +207,10 @@ export async function renewToken(
     writes: false,
   };
   const headers = { 'x-vault-token': issued.token };
-  const response = await sendRequest(
-    connection,
-    info,
-    { method: 'POST', path: info.path, headers, json: {} },
-    signal,
-  );
+  const request = { method: 'POST', path: info.path, headers, json: {} } as const;
+  const response = await sendRequest(connection, info, request, signal);
   if (response.status === 400 || response.status === 403) return undefined;
-  if (response.status !== 200) throw responseError(info, response);
-  const renewal = Renewal.safeParse(response.body);
-  if (!renewal.success) throw unexpectedResponseError(info, response);
-  const { lease_duration: ttl, renewable } = renewal.data.auth;
+  const { lease_duration: ttl, renewable } = parseResponse(info, Renewal, response).auth;
   // Use at least one second, because 0 would mean that the token never expires.
   return { ...issued, ttl: Math.max(1, ttl) * 1000, renewable };
 }

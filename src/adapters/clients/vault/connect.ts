@@ -29,7 +29,7 @@ import { fetchCapabilities, readOnlyRequests } from './own-token.ts';
 import { ProductDetector } from './product.ts';
 import { readRaft } from './raft.ts';
 import { getKeyNames, getMetadata, getVersionKeys, listNames } from './read.ts';
-import { fetchReplicas, type ReplicaAddress, replicaTimeoutMs } from './replicas.ts';
+import { fetchReplicas, type ReplicaAddress, replicaTimeoutMs, statusRequest } from './replicas.ts';
 import { openClient, type VaultConnection } from './request.ts';
 import { explainingSeals } from './sealed-nodes.ts';
 import { ServingCheck } from './serving-check.ts';
@@ -260,9 +260,8 @@ export async function fetchClusterId(
   { transport, clock }: Pick<VaultConnection, 'transport' | 'clock'>,
   caller: AbortSignal,
 ): Promise<string | undefined> {
-  const url = `${address}/v1/sys/seal-status`;
   const response = await withTimeout(clock, caller, replicaTimeoutMs, (signal) =>
-    transport.send({ method: 'GET', url, headers: { 'x-vault-request': 'true' }, signal }),
+    transport.send(statusRequest(address, 'sys/seal-status', signal)),
   ).catch(() => undefined);
   return Unsealed.safeParse(response?.body).data?.cluster_id;
 }

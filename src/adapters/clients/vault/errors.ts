@@ -181,7 +181,7 @@ function denied({ capability, path }: RequestInfo): ErrorText {
 }
 
 /** The error for a successful response with an unexpected body, such as a proxy's page or a different API version. */
-export function unexpectedResponseError(
+function unexpectedResponseError(
   info: RequestInfo,
   { status }: Pick<HttpResponse, 'status'>,
 ): ChatelaineError {

@@ -1,8 +1,8 @@
 /** Asks HashiCorp Vault's standbys whether they can forward requests to the active node. OpenBao doesn't report that. */
 
 import type { Replica } from '../../../core/ports/vault.ts';
-import { trimEndSlashes } from '../../../core/text.ts';
 import { withTimeout } from '../http.ts';
+import { statusRequest } from './replicas.ts';
 import type { VaultConnection } from './request.ts';
 
 /** The status of `sys/health` on a standby whose heartbeats don't reach the active node. */
@@ -20,9 +20,8 @@ export async function checkForwarding(
   return Promise.all(
     replicas.map(async (replica) => {
       if (replica.state !== 'standby' || replica.product !== 'hashicorp') return replica;
-      const url = `${trimEndSlashes(replica.address)}/v1/sys/health`;
       const response = await withTimeout(clock, caller, timeoutMs, (signal) =>
-        transport.send({ method: 'GET', url, headers: { 'x-vault-request': 'true' }, signal }),
+        transport.send(statusRequest(replica.address, 'sys/health', signal)),
       ).catch(() => undefined);
       return response === undefined ? replica : { ...replica, isCutOff: response.status === cutOffStatus };
     }),

@@ -3,8 +3,8 @@
 import { z } from 'zod';
 import type { VaultProduct } from '../../../core/cards/shell-command.ts';
 import type { Replica } from '../../../core/ports/vault.ts';
-import { trimEndSlashes } from '../../../core/text.ts';
 import { withTimeout } from '../http.ts';
+import { statusRequest } from './replicas.ts';
 import type { VaultConnection } from './request.ts';
 
 const Health = z.object({
@@ -62,9 +62,8 @@ export class ProductDetector {
 
   async #ask(address: string, caller: AbortSignal): Promise<void> {
     const { transport, clock } = this.#connection;
-    const url = `${trimEndSlashes(address)}/v1/sys/health`;
     const response = await withTimeout(clock, caller, timeoutMs, (signal) =>
-      transport.send({ method: 'GET', url, headers: { 'x-vault-request': 'true' }, signal }),
+      transport.send(statusRequest(address, 'sys/health', signal)),
     ).catch(() => undefined);
     const health = Health.safeParse(response?.body).data;
     this.#clusterId = health?.cluster_id;

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { Clock } from '../../../core/clock.ts';
 import type { Replica } from '../../../core/ports/vault.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
-import { type HttpResponse, NoResponse, type Transport, withTimeout } from '../http.ts';
+import { type HttpResponse, NoResponse, type Request, type Transport, withTimeout } from '../http.ts';
 import { Leader, SealStatus } from './schemas.ts';
 
 export interface ReplicaAddress {
@@ -38,18 +38,19 @@ export function fetchReplicas(
   );
 }
 
+/** A request for one of the status endpoints, which need no token. */
+export function statusRequest(address: string, path: string, signal: AbortSignal): Request {
+  const url = `${trimEndSlashes(address)}/v1/${path}`;
+  return { method: 'GET', url, headers: { 'x-vault-request': 'true' }, signal };
+}
+
 async function fetchReplica(
   replica: ReplicaAddress,
   transport: Pick<Transport, 'send'>,
   signal: AbortSignal,
 ): Promise<Replica> {
   const get = (path: string): Promise<HttpResponse> =>
-    transport.send({
-      method: 'GET',
-      url: `${trimEndSlashes(replica.address)}/v1/${path}`,
-      headers: { 'x-vault-request': 'true' },
-      signal,
-    });
+    transport.send(statusRequest(replica.address, path, signal));
   // Only unsealed nodes need the leader status, but nearly all are unsealed, so send both requests at once.
   const [sealResponse, leaderResponse] = await Promise.all([get('sys/seal-status'), get('sys/leader')]);
   const seal = SealStatus.safeParse(sealResponse.body).data;

@@ -58,26 +58,12 @@ function checkPolicies({ policies }: IssuedToken): readonly Finding[] {
     ];
   }
   const others = policies.filter((name) => name !== 'default');
-  return [
-    ...(policies.includes('default')
-      ? [
-          findings.warning(
-            'the token has the “default” policy, which grants more than the bot needs',
-            evidence,
-            fix,
-          ),
-        ]
-      : []),
-    ...(others.length > 1
-      ? [
-          findings.warning(
-            'the token has several policies, so it gets the permissions of all of them',
-            evidence,
-            fix,
-          ),
-        ]
-      : []),
+  const problems = [
+    policies.includes('default') &&
+      'the token has the “default” policy, which grants more than the bot needs',
+    others.length > 1 && 'the token has several policies, so it gets the permissions of all of them',
   ];
+  return problems.filter((what) => what !== false).map((what) => findings.warning(what, evidence, fix));
 }
 
 function checkLifetime(auth: VaultAuth, { ttl }: IssuedToken): readonly Finding[] {

@@ -228,15 +228,8 @@ function findMissing({ mount, paths, capabilitiesOn }: Scope): readonly Finding[
         const without = covered
           .map((path) => `${mount}/${part}/${path}`)
           .filter((path) => !has(capabilitiesOn(path), capability));
-        return without.length === 0
-          ? []
-          : [
-              findings.error(
-                `the policy lacks ${capability} on ${mount}/${part}`,
-                listSome(without),
-                writePolicyFix,
-              ),
-            ];
+        const what = `the policy lacks ${capability} on ${mount}/${part}`;
+        return without.length === 0 ? [] : [findings.error(what, listSome(without), writePolicyFix)];
       }),
     ),
     ...(outside.length === 0
@@ -303,11 +296,9 @@ function checkRaft({ capabilitiesOn }: Scope): readonly Finding[] {
 
 export function pathsToCheck(mount: VaultMount, { paths, staticRoles }: VaultReads): readonly string[] {
   return [
-    ...[...paths, examplePath].flatMap((path) => [
-      ...parts.map((part) => `${mount}/${part}/${path}`),
-      `${mount}/delete/${path}`,
-      ...forbiddenActions.map((part) => `${mount}/${part}/${path}`),
-    ]),
+    ...[...paths, examplePath].flatMap((path) =>
+      [...parts, 'delete', ...forbiddenActions].map((part) => `${mount}/${part}/${path}`),
+    ),
     ...staticRoles.flatMap((role) => [
       credentialsPath(role),
       ...capabilitiesNeededFor(role).map(({ path }) => path),

@@ -14,8 +14,7 @@ import {
   migrationAdvice,
   removedAdvice,
 } from '../../../../core/ports/vault-nodes.ts';
-import { trimEndSlashes } from '../../../../core/text.ts';
-import type { ReplicaAddress } from '../replicas.ts';
+import { type ReplicaAddress, statusRequest } from '../replicas.ts';
 import type { VaultConnection } from '../request.ts';
 
 const findings = findingsFor('Vault');
@@ -31,8 +30,7 @@ export async function inspectClocks(
   const found = await Promise.all(
     replicas.map(async ({ name, address }) => {
       const before = clock.now();
-      const url = `${trimEndSlashes(address)}/v1/sys/seal-status`;
-      const request = { method: 'GET', url, headers: { 'x-vault-request': 'true' }, signal };
+      const request = statusRequest(address, 'sys/seal-status', signal);
       const response = await transport.send(request).catch(() => undefined);
       const serverTime = Date.parse(response?.header('date') ?? '');
       if (Number.isNaN(serverTime)) return [];

@@ -4,6 +4,7 @@ import { type Finding, findingsFor } from '../../../../core/ports/doctor.ts';
 import type { Replica } from '../../../../core/ports/vault.ts';
 import { serviceAdvice } from '../../../../core/ports/vault-nodes.ts';
 import { withTimeout } from '../../http.ts';
+import { statusRequest } from '../replicas.ts';
 import type { VaultConnection } from '../request.ts';
 import { SealStatus } from '../schemas.ts';
 
@@ -53,16 +54,12 @@ function probeSeals(
   { transport, clock }: Pick<VaultConnection, 'transport' | 'clock'>,
   caller: AbortSignal,
 ): Promise<readonly boolean[]> {
-  const request = {
-    method: 'GET',
-    url: `${address}/v1/sys/seal-status`,
-    headers: { 'x-vault-request': 'true' },
-  };
   return withTimeout(clock, caller, timeoutMs, async (signal) => {
+    const request = statusRequest(address, 'sys/seal-status', signal);
     const answers: boolean[] = [];
     while (answers.length < probes) {
       transport.reconnect();
-      const response = await transport.send({ ...request, signal }).catch(() => undefined);
+      const response = await transport.send(request).catch(() => undefined);
       const status = SealStatus.safeParse(response?.body).data;
       if (status === undefined) break;
       answers.push(status.sealed);

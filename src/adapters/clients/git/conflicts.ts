@@ -16,10 +16,8 @@ export function branchHasOtherCommits(host: HostClient, { branch }: Change, head
   );
 }
 
-const permission = 'Contents: write';
-
 function conflict(host: HostClient, activity: string, problem: string, next: string): ChatelaineError {
-  const info = host.describe({ path: '', method: 'POST', activity, permission });
+  const info = host.describe({ path: '', activity });
   return gitHostError(info, { code: 'forge-conflict', problem, next });
 }
 

@@ -99,12 +99,9 @@ function connectGithub(options: GitOptions, access: ApiAccess): Connection {
     const host = createHost(options, access, { headers, credential: staticToken('Bearer', auth.read) });
     return { host, dialect: githubDialect(host, tokenIdentity(host)) };
   }
-  const { appId, installationId, privateKey } = auth;
-  const asApp = createHost(options, access, {
-    headers,
-    credential: appCredential({ appId, privateKey, clock }),
-  });
-  const credential = new InstallationToken({ appId, installationId, privateKey, clock, asApp });
+  const app = { ...auth, clock };
+  const asApp = createHost(options, access, { headers, credential: appCredential(app) });
+  const credential = new InstallationToken({ ...app, asApp });
   const host = createHost(options, access, { headers, credential });
   return { host, dialect: githubDialect(host, credential.identity()) };
 }
@@ -115,14 +112,7 @@ function createHost(
   more: Pick<HostClientOptions, 'headers' | 'credential' | 'permissionOf'>,
 ): HostClient {
   const { repository, version, clock, deadlineMs } = options;
-  return new HostClient({
-    ...access,
-    ...more,
-    repository,
-    version,
-    clock,
-    deadlineMs,
-  });
+  return new HostClient({ ...access, ...more, repository, version, clock, deadlineMs });
 }
 
 function connectGitea(options: GitOptions, access: ApiAccess): Connection {

@@ -19,13 +19,10 @@ import {
   gitPermissions,
   labelPermission,
 } from '../../../core/ports/git-permissions.ts';
-import type { Dialect, Protection } from './dialect.ts';
-import type { HostClient } from './request.ts';
+import type { Connection, Dialect, Protection } from './dialect.ts';
 import { inspectWebhook, type WebhookDoctorOptions } from './webhook-doctor.ts';
 
-export interface GitDoctorOptions {
-  readonly host: HostClient;
-  readonly dialect: Dialect;
+export interface GitDoctorOptions extends Connection {
   readonly gitHost: GitHost;
   /** The label added to the bot's pull requests. */
   readonly label: string;

@@ -1,7 +1,7 @@
 /** Converts failed Git host requests to user-facing errors. */
 
 import { commandExample } from '../../../core/cards/message.ts';
-import { ChatelaineError, type ErrorCode } from '../../../core/errors.ts';
+import { ChatelaineError, type ErrorDetails } from '../../../core/errors.ts';
 import { type HttpResponse, isServerError, type NoResponse, retryAfterMs } from '../http.ts';
 
 /** Describes a request in error messages. */
@@ -32,14 +32,7 @@ export function unexpectedResponseError(
   });
 }
 
-interface ErrorText {
-  readonly code: ErrorCode;
-  readonly problem: string;
-  readonly next: string;
-  readonly state?: string;
-  readonly status?: number;
-  readonly retryAt?: number;
-}
+type ErrorText = Omit<ErrorDetails, 'activity' | 'state'> & { readonly state?: string };
 
 /** Creates a user-facing Git host error. Never pass it any part of a response body or a token. */
 export function gitHostError(

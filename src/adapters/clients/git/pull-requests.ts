@@ -35,9 +35,11 @@ type Proposals = Pick<
   | 'commentedApprovals'
 >;
 
-const readPullRequests = 'Pull requests: read';
-
 const writePullRequests = 'Pull requests: write';
+
+function readRequest(path: string, activity: string): Request {
+  return { path, activity, permission: 'Pull requests: read' };
+}
 
 export function createProposals(host: HostClient, dialect: Dialect, context: ProposalContext): Proposals {
   const { base, label } = context;
@@ -49,11 +51,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
    * secret's value.
    */
   const getPull = async (number: number, call: Call): Promise<Pull> => {
-    const request = {
-      path: `/pulls/${number}`,
-      activity: `reading pull request ${number}`,
-      permission: readPullRequests,
-    };
+    const request = readRequest(`/pulls/${number}`, `reading pull request ${number}`);
     const pull = await host.read(Pull, request, call);
     const isClosed = pull.state === 'closed' && pull.merged_at == null;
     return isClosed ? host.read(Pull, request, call) : pull;
@@ -70,11 +68,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
 
   const find = async (branch: BranchName, state: 'open' | 'all', call: Call): Promise<readonly Pull[]> => {
     const query = dialect.branchQuery(branch, await context.bot(call));
-    const request: Request = {
-      path: `/pulls?state=${state}${query}`,
-      activity: `listing pull requests from ${branch}`,
-      permission: readPullRequests,
-    };
+    const request = readRequest(`/pulls?state=${state}${query}`, `listing pull requests from ${branch}`);
     const all = await listPages(host, Pull, { request, size: dialect.pageSize }, call);
     return all.filter((pull) => isFromBranch(branch, pull)).toSorted((a, b) => b.number - a.number);
   };
@@ -82,12 +76,8 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
   const requireProposal = (pull: Pull): Proposal => {
     const proposal = toProposal(dialect, pull);
     if (proposal !== undefined) return proposal;
-    throw unexpectedResponseError(
-      host.describe({ path: '', activity: `reading pull request ${pull.number}` }),
-      {
-        status: 200,
-      },
-    );
+    const info = host.describe({ path: '', activity: `reading pull request ${pull.number}` });
+    throw unexpectedResponseError(info, { status: 200 });
   };
 
   const patchPull = async (number: number, body: object, activity: string, call: Call): Promise<Pull> =>
@@ -157,11 +147,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
     },
     async newestProposal(branch, call) {
       const path = `/pulls?state=all${dialect.anyAuthorQuery(branch)}`;
-      const request: Request = {
-        path,
-        activity: `looking for a pull request from ${branch}`,
-        permission: readPullRequests,
-      };
+      const request = readRequest(path, `looking for a pull request from ${branch}`);
       const first = { request, size: dialect.pageSize, enough: dialect.pageSize.max };
       const found = (await listPages(host, Pull, first, call)).filter((pull) => isFromBranch(branch, pull));
       const [newest] = found.toSorted((a, b) => b.number - a.number);
@@ -202,9 +188,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
       commentOnce(host, { number, size: dialect.pageSize, bot: context.bot, ...comment }, call),
     async changedFiles(number, call) {
       const request: Request = {
-        path: `/pulls/${number}/files`,
-        activity: `listing the files of pull request ${number}`,
-        permission: readPullRequests,
+        ...readRequest(`/pulls/${number}/files`, `listing the files of pull request ${number}`),
         // GitHub includes the diff, which could contain a secret that someone committed in plaintext.
         skipCache: true,
       };
@@ -221,11 +205,11 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
     },
     pushes: async (number, call) => dialect.pushes(await getPull(number, call), call),
     async reviews(number, call) {
-      const request = {
-        path: `/pulls/${number}/reviews`,
-        activity: `reading the reviews on pull request ${number}`,
-      };
-      const pages = { request: { ...request, permission: readPullRequests }, size: dialect.pageSize };
+      const request = readRequest(
+        `/pulls/${number}/reviews`,
+        `reading the reviews on pull request ${number}`,
+      );
+      const pages = { request, size: dialect.pageSize };
       // Fail unless every page was read, because a review on an unread page could withdraw an approval.
       const all = await listPages(host, RawReview, { ...pages, mustBeComplete: true }, call);
       const reviews = all
@@ -235,11 +219,10 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
       return dialect.confirmApprovals(reviews, () => getPull(number, call), call);
     },
     async commentedApprovals(number, call) {
-      const request: Request = {
-        path: `/issues/${number}/comments`,
-        activity: `reading the comments on pull request ${number}`,
-        permission: readPullRequests,
-      };
+      const request = readRequest(
+        `/issues/${number}/comments`,
+        `reading the comments on pull request ${number}`,
+      );
       const all = await listPages(host, Comment, { request, size: dialect.pageSize }, call);
       return all.flatMap((each) => toCommentedApproval(each) ?? []);
     },
@@ -338,7 +321,7 @@ export async function commentOnce(
   const hiddenMark = `<!-- chatelaine: ${mark.replace(/[^A-Za-z0-9-]/g, '')} -->`;
   const activity = `commenting on pull request ${number}`;
   const path = `/issues/${number}/comments`;
-  const request: Request = { path, activity, permission: 'Pull requests: read' };
+  const request = readRequest(path, activity);
   const [self, all] = [await bot(call), await listPages(host, Comment, { request, size }, call)];
   // Check the author too: someone could copy the marker to stop the bot from commenting.
   const isOurs = all.some(

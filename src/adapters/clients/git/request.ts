@@ -216,3 +216,5 @@ export interface Request {
 export function encodePath(name: string): string {
   return name.split('/').map(encodeURIComponent).join('/');
 }
+
+export const accountRequest: Request = { path: '/user', of: 'api', activity: 'looking up the bot’s account' };

@@ -53,17 +53,11 @@ async function textOfFile(
  */
 export function readTree(host: HostClient): Pick<GitHost, 'readFile' | 'listFolder'> {
   const trees = new TreeCache(host);
-  const fetchContents = async (
-    path: string,
-    at: string,
-    call: Call,
-  ): Promise<z.infer<typeof FileOrFolder> | undefined> =>
-    host.find(FileOrFolder, contentsRequest(path, at), call);
   return {
     async readFile(path, at, call, large) {
       const folders = trees.cached(at);
       if (folders !== undefined && !hasFile(folders, path)) return undefined;
-      const found = await fetchContents(path, at, call);
+      const found = await host.find(FileOrFolder, contentsRequest(path, at), call);
       if (found === undefined || Array.isArray(found) || found.type !== 'file') return undefined;
       const limit = large === undefined ? maxFileBytes : maxLargeFileBytes;
       return textOfFile(host, { file: found, path, at, limit }, call);
@@ -71,7 +65,7 @@ export function readTree(host: HostClient): Pick<GitHost, 'readFile' | 'listFold
     async listFolder(path, at, call) {
       const folders = await trees.read(at, call);
       if (folders !== undefined) return folders.get(path);
-      const found = await fetchContents(path, at, call);
+      const found = await host.find(FileOrFolder, contentsRequest(path, at), call);
       if (found === undefined || !Array.isArray(found)) return undefined;
       return found
         .map(({ name, type }): FolderEntry => ({ name, kind: kinds[type] ?? 'other' }))

@@ -116,8 +116,8 @@ function deliversTo(hook: Hook, path: string): boolean {
  * Parses a webhook's URL. Threat: webhook URLs often contain secrets. So findings may show only the hostname of the
  * bot's own webhook, and nothing of other webhooks' URLs.
  */
-function urlOf({ config }: Hook): URL | undefined {
-  return URL.canParse(config.url ?? '') ? new URL(config.url ?? '') : undefined;
+function urlOf({ config }: Hook): URL | null {
+  return URL.parse(config.url ?? '');
 }
 
 /** Returns the reason why a webhook that points to the bot won't work, or undefined if its settings are correct. */

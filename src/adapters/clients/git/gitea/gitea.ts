@@ -9,7 +9,7 @@ import { branchHasOtherCommits, branchMoved, nothingToCommit } from '../conflict
 import type { Dialect } from '../dialect.ts';
 import { unexpectedResponseError } from '../errors.ts';
 import { listPages, type PageSize } from '../pagination.ts';
-import { encodePath, type HostClient, type Request } from '../request.ts';
+import { accountRequest, encodePath, type HostClient, type Request } from '../request.ts';
 import { Account, Sha } from '../schemas.ts';
 import { readGiteaPushes } from './pushes.ts';
 
@@ -18,8 +18,6 @@ const Branch = z.object({ commit: z.object({ id: CommitId }) });
 const Comparison = z.object({ total_commits: z.int() });
 
 const probe = { method: 'POST', activity: 'checking the token’s permissions' } as const;
-
-const accountRequest: Request = { path: '/user', of: 'api', activity: 'looking up the bot’s account' };
 
 const probes: Record<GitPermission<'gitea'>, Request> = {
   'write:repository': {
@@ -100,17 +98,11 @@ export function giteaDialect(host: HostClient): Dialect {
       };
       const protection = await host.find(BranchProtection, request, call);
       if (protection === undefined) return {};
-      const {
-        enable_status_check: checks,
-        status_check_contexts: contexts,
-        user_can_push: push,
-        user_can_merge: merge,
-        required_approvals: approvals,
-      } = protection;
-      const whenAllowed = (approvals ?? 0) > 0 ? 'once-approved' : 'yes';
+      const { user_can_merge: merge } = protection;
+      const whenAllowed = (protection.required_approvals ?? 0) > 0 ? 'once-approved' : 'yes';
       return {
-        requiredChecks: checks ? (contexts ?? []) : [],
-        botMayPush: push,
+        requiredChecks: protection.enable_status_check ? (protection.status_check_contexts ?? []) : [],
+        botMayPush: protection.user_can_push,
         ...(merge != null && { botMayMerge: merge ? whenAllowed : 'no' }),
       };
     },

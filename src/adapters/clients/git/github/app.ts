@@ -9,15 +9,18 @@ import { ChatelaineError } from '../../../../core/errors.ts';
 import type { RepositoryInfo, Tristate } from '../../../../core/ports/git-host.ts';
 import { abortReason } from '../../http.ts';
 import { gitHostError } from '../errors.ts';
-import { type Credential, type HostClient, type Request, tokenPattern } from '../request.ts';
+import { accountRequest, type Credential, type HostClient, type Request, tokenPattern } from '../request.ts';
 import type { Identity } from './github.ts';
 
-export interface AppIdentity {
+interface AppKey {
   readonly appId: string;
-  readonly installationId: string;
   /** Returns the key as PEM. It is read again on every use. */
   readonly privateKey: () => string;
   readonly clock: Clock;
+}
+
+export interface AppIdentity extends AppKey {
+  readonly installationId: string;
   /** A client for the same API that authenticates as the app itself, using `appCredential`. */
   readonly asApp: HostClient;
 }
@@ -52,12 +55,7 @@ export class InstallationToken implements Credential {
     return {
       signsCommits: true,
       bot: async (call) => {
-        const request = {
-          path: '/app',
-          of: 'api',
-          activity: 'looking up the bot’s account',
-          permission: 'the app’s private key',
-        } as const;
+        const request = { ...accountRequest, path: '/app', permission: 'the app’s private key' };
         return `${(await this.#identity.asApp.read(App, request, call)).slug}[bot]`;
       },
       permissions: async (call) => toPermissions((await this.#current(call)).permissions ?? {}),
@@ -135,11 +133,7 @@ function toPermissions(permissions: Readonly<Record<string, string>>): Repositor
 }
 
 /** Authenticates as the app itself, using a ten-minute JWT signed with its private key. */
-export function appCredential({
-  appId,
-  privateKey,
-  clock,
-}: Omit<AppIdentity, 'asApp' | 'installationId'>): Credential {
+export function appCredential({ appId, privateKey, clock }: AppKey): Credential {
   return {
     authorization: async () => `Bearer ${signJwt(appId, privateKey, clock.now())}`,
     invalidate: () => false,

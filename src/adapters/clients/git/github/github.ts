@@ -32,8 +32,7 @@ export const Ref = z.object({ object: z.object({ sha: CommitId }) });
 
 export const Comparison = z.object({ status: z.enum(['ahead', 'identical', 'behind', 'diverged']) });
 
-const writeContents = 'Contents: write';
-
+const permission = 'Contents: write';
 const writePullRequests = 'Pull requests: write';
 
 const probe = { method: 'POST', activity: 'checking the token’s permissions' } as const;
@@ -75,7 +74,7 @@ export function githubDialect(host: HostClient, { signsCommits, ...identity }: I
       const path = `/git/refs/heads/${encodePath(branch)}`;
       const activity = `deleting the branch ${branch}`;
       const { status } = await host.send(
-        { method: 'DELETE', path, activity, permission: writeContents, allowedStatuses: [404, 422] },
+        { method: 'DELETE', path, activity, permission, allowedStatuses: [404, 422] },
         call,
       );
       // GitHub returns 422 both when the branch is already gone and when a ruleset forbids deleting it.
@@ -123,8 +122,6 @@ export const Tree = z.object({ sha: z.string().regex(/^[0-9a-f]{40,64}$/) });
 
 export const Commit = z.object({ sha: CommitId, tree: Tree, parents: z.array(Sha) });
 
-const permission = 'Contents: write';
-
 /**
  * Commits with the Git database API. The tree is created first: its SHA depends only on its content, so creating it
  * twice is harmless, and comparing SHAs shows whether the branch already has this change.
@@ -152,21 +149,15 @@ export async function createGithubCommit(
     { method: 'POST', path: '/git/commits', body, activity, permission },
     call,
   );
-  const moveBranch: Request =
+  const { sha } = created;
+  const moveBranch: Omit<Request, 'activity'> =
     head === undefined
-      ? {
-          method: 'POST',
-          path: '/git/refs',
-          body: { ref: `refs/heads/${branch}`, sha: created.sha },
-          activity,
-        }
-      : {
-          method: 'PATCH',
-          path: `/git/refs/heads/${encodePath(branch)}`,
-          body: { sha: created.sha, force: false },
-          activity,
-        };
-  const response = await host.send({ ...moveBranch, permission, allowedStatuses: [409, 422] }, call);
+      ? { method: 'POST', path: '/git/refs', body: { ref: `refs/heads/${branch}`, sha } }
+      : { method: 'PATCH', path: `/git/refs/heads/${encodePath(branch)}`, body: { sha, force: false } };
+  const response = await host.send(
+    { ...moveBranch, activity, permission, allowedStatuses: [409, 422] },
+    call,
+  );
   if (response.status < 400) return { commit: created.sha, created: true };
   // GitHub returns 422 both if someone else updated the branch first and if a rule forbids the update. In the second
   // case, the branch is unchanged.

@@ -6,7 +6,7 @@ import { ChatelaineError } from '../../../../core/errors.ts';
 import { utcDate } from '../../../../core/expiry-date.ts';
 import { isSameLogin } from '../../../../core/names/git.ts';
 import { gitHostError } from '../errors.ts';
-import { encodePath, type HostClient } from '../request.ts';
+import { accountRequest, encodePath, type HostClient } from '../request.ts';
 import { Account } from '../schemas.ts';
 import type { Identity } from './github.ts';
 
@@ -15,11 +15,10 @@ import type { Identity } from './github.ts';
  * permissions of a fine-grained token.
  */
 export function tokenIdentity(host: HostClient): Identity {
-  const request = { path: '/user', of: 'api', activity: 'looking up the bot’s account' } as const;
-  const bot = async (call: Call): Promise<string> => (await host.read(Account, request, call)).login;
+  const bot = async (call: Call): Promise<string> => (await host.read(Account, accountRequest, call)).login;
   /** Returns the scopes of a classic token, or undefined for a fine-grained token. */
   const scopes = async (call: Call): Promise<readonly string[] | undefined> =>
-    (await host.send(request, call)).header('x-oauth-scopes')?.split(/,\s*/);
+    (await host.send(accountRequest, call)).header('x-oauth-scopes')?.split(/,\s*/);
   return {
     bot,
     signsCommits: false,
@@ -28,7 +27,7 @@ export function tokenIdentity(host: HostClient): Identity {
       return mayWrite === true ? { write: 'yes', propose: 'yes', setStatus: 'yes' } : {};
     },
     async tokenExpiry(call) {
-      const response = await host.send({ ...request, skipCache: true }, call);
+      const response = await host.send({ ...accountRequest, skipCache: true }, call);
       return parseTokenExpiry(response.header('github-authentication-token-expiration'), host.clock.now());
     },
     async tokenProblem(call) {

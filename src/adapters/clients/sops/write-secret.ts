@@ -47,19 +47,17 @@ function secretToTree({ name, namespace, substituted = false, type, labels, valu
     key,
     { ...text(substituted ? toBase64(value.open()) : value.open()), secret: true },
   ]);
+  const labelEntries = Object.entries(labels).map(([key, value]) => [key, text(value)] as const);
   return branch({
     apiVersion: text('v1'),
     kind: text('Secret'),
     metadata: branch({
       name: text(name),
       namespace: namespace === undefined ? undefined : text(namespace),
-      labels: Object.keys(labels).length === 0 ? undefined : stringMap(Object.entries(labels)),
+      labels: labelEntries.length === 0 ? undefined : orderedBranch(labelEntries),
     }),
     type: text(type),
-    [substituted ? 'data' : 'stringData']: {
-      kind: 'branch',
-      entries: entries.map(([key, value]) => ({ kind: 'pair', key, value })),
-    },
+    [substituted ? 'data' : 'stringData']: orderedBranch(entries),
   });
 }
 
@@ -68,9 +66,6 @@ function toBase64(value: string): string {
 }
 
 /** Takes entries instead of an object, because an object would reorder a key like `10`. */
-function stringMap(entries: readonly (readonly [string, string])[]): Branch {
-  return {
-    kind: 'branch',
-    entries: entries.map(([key, value]) => ({ kind: 'pair', key, value: text(value) })),
-  };
+function orderedBranch(entries: readonly (readonly [string, Leaf])[]): Branch {
+  return { kind: 'branch', entries: entries.map(([key, value]) => ({ kind: 'pair', key, value })) };
 }

@@ -11,7 +11,7 @@ import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError, describeUnknown, type ErrorCode, isKnownError } from '../../core/errors.ts';
 import type { LogFields } from '../../core/log.ts';
 import type { Actor } from '../../core/names/names.ts';
-import { isFleetOfOne, type ViewName, viewField } from '../../core/ports/fleet.ts';
+import { isFleetOfOne } from '../../core/ports/fleet.ts';
 import {
   collectNotes,
   explainsRefusal,
@@ -20,7 +20,6 @@ import {
 } from '../../core/request-notes.ts';
 import { errorFacts, factsInVault } from '../../core/result/facts.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
-import type { Operations } from '../../engine/operation.ts';
 import { type Secrets, secretsIn } from '../../engine/permissions/visible-secrets.ts';
 import { isFromTerminal } from '../../engine/records/signature.ts';
 import { requireSomewhere } from '../../engine/views.ts';
@@ -32,7 +31,7 @@ import type { IsQuoted } from './arguments/parse-words.ts';
 import { typedName } from './arguments/schemas.ts';
 import { suggestJoinedName } from './arguments/split-name.ts';
 import { hasUnknownKey, noteTypedValues, type Requester, typedValueCard } from './arguments/typed-values.ts';
-import { type Command, isJournaled, isReadOnly } from './command.ts';
+import { type Command, type CommandContext, isJournaled, isReadOnly } from './command.ts';
 import type { Dispatcher, DispatchRequest, ParseResult } from './dispatcher-interface.ts';
 import { errorButtons, mayRunSomewhere, refusedCard } from './error-cards.ts';
 import { type OperationSnapshot, operationFacts } from './facts/operations.ts';
@@ -212,7 +211,7 @@ async function runCommand(
 ): Promise<CommandReply> {
   const { command, actor, replyTo, isCheckStarted } = request;
   const { commands: _, deadline: timeoutMs = defaultTimeoutMs, ...shared } = options;
-  const { log, clock, operations } = shared;
+  const { log, clock } = shared;
   const requestId = requestIdOf(request.deliveryId);
   const started = clock.monotonic();
   const fields = { requestId, actor: actor.id, command: command.name };
@@ -258,13 +257,10 @@ async function runCommand(
           ended !== undefined,
         );
     reportAnswer(options, { ...fields, ms: elapsedMs(clock, started) }, answer);
-    const completed = withFacts(
-      answer,
-      { ended, operations, ...viewField(context) },
-      {
-        all: () => [...new Set([...context.secrets.all(), ...secretsEverywhere(options, actor)])],
-      },
-    );
+    const all: Secrets['all'] = () => [
+      ...new Set([...context.secrets.all(), ...secretsEverywhere(options, actor)]),
+    ];
+    const completed = withFacts(answer, ended, context, { all });
     return answer.card === undefined
       ? completed
       : { ...completed, card: withVault({ requestId, ...answer.card }, vault) };
@@ -320,22 +316,15 @@ async function claimIfNeeded(
  */
 function withFacts(
   answer: CommandReply,
-  {
-    ended,
-    view,
-    operations,
-  }: {
-    readonly view?: ViewName;
-    readonly ended: OperationSnapshot | undefined;
-    readonly operations: Operations;
-  },
+  ended: OperationSnapshot | undefined,
+  { storedView, operations }: CommandContext,
   secrets: Pick<Secrets, 'all'>,
 ): CommandReply {
   const operation = ended ?? answer.planned;
   if (answer.facts === undefined && operation === undefined) return answer;
   const facts = (): ResultFacts =>
     factsInVault(
-      view?.vault,
+      storedView?.vault,
       visibleFacts(
         {
           ...(operation && operationFacts(operations.definitionOf(operation.kind), operation)),

@@ -18,6 +18,8 @@ import { type Command, isReadOnly } from './command.ts';
 import type { DispatchRequest } from './dispatcher-interface.ts';
 import { typedCommand } from './help.ts';
 
+type FailedRequest = Pick<DispatchRequest, 'command' | 'rawArgs'>;
+
 /** Button labels for the commands that errors suggest. */
 const buttonLabels: Readonly<Record<string, string>> = {
   'secret adopt': 'Open a pull request',
@@ -70,11 +72,8 @@ function suggestionButton(command: BotCommand, { code }: ChatelaineError): reado
 }
 
 /** Builds an error card whose title says which request failed. */
-export function refusedCard(
-  { command, rawArgs }: Pick<DispatchRequest, 'command' | 'rawArgs'>,
-  error: ChatelaineError,
-  requestId: string,
-): Card {
+export function refusedCard(request: FailedRequest, error: ChatelaineError, requestId: string): Card {
+  const { command, rawArgs } = request;
   const target = String(rawArgs['target'] ?? '');
   const notDone = command.notDone(
     /^[a-z0-9.*,:/-]{1,80}$/.test(target) ? quoteIfWord(target) : quote(target),
@@ -85,33 +84,30 @@ export function refusedCard(
     requestId,
     outcomeUnknown ? `Can’t tell whether ${commandExample(typedCommand(command, {}))} succeeded` : notDone,
   );
-  return { ...card, actions: candidateButtons(command, rawArgs, error) };
+  return { ...card, actions: candidateButtons(request, error) };
 }
 
 const maxChoices = 5;
 
 /** Asks which secret an ambiguous name means. Undefined unless each of them can have a button. */
-export function secretChoiceCard(
-  { command, rawArgs }: Pick<DispatchRequest, 'command' | 'rawArgs'>,
-  error: ChatelaineError,
-): Card | undefined {
-  const actions = candidateButtons(command, rawArgs, error);
+export function secretChoiceCard(request: FailedRequest, error: ChatelaineError): Card | undefined {
+  const actions = candidateButtons(request, error);
   if (actions === undefined || actions.length !== error.candidates?.length) return undefined;
   return {
     state: 'failure',
     isQuiet: true,
     title: 'Which secret do you mean?',
-    lines: [[`${error.problem}. Choose one to run `, typedCommand(command, {}), ' for it.'], error.state],
+    lines: [
+      [`${error.problem}. Choose one to run `, typedCommand(request.command, {}), ' for it.'],
+      error.state,
+    ],
     actions,
   };
 }
 
 /** Returns a button for each secret or key that the user may have meant. */
-function candidateButtons(
-  command: Command,
-  rawArgs: RawArguments,
-  error: ChatelaineError,
-): readonly Action[] | undefined {
+function candidateButtons(request: FailedRequest, error: ChatelaineError): Card['actions'] {
+  const { command, rawArgs } = request;
   const { candidates = [], argument, namedPath } = error;
   if (candidates.length === 0) return undefined;
   if (isKnownError(error, 'no-such-secret')) {
@@ -137,18 +133,14 @@ function candidateButtons(
       }),
     }));
   }
-  return keyButtons(command, rawArgs, error);
+  return keyButtons(request, error);
 }
 
 /** A message shows no more buttons than this. */
 const maxKeyButtons = 10;
 
 /** Lets a user who named no key choose one, or returns a button that corrects a typo. */
-function keyButtons(
-  command: Command,
-  rawArgs: RawArguments,
-  error: ChatelaineError,
-): readonly Action[] | undefined {
+function keyButtons({ command, rawArgs }: FailedRequest, error: ChatelaineError): Card['actions'] {
   const { candidates = [] } = error;
   const isAboutKeys = error.code === 'no-such-property' || error.argument === 'properties';
   if (!isAboutKeys || !command.positional.includes('properties')) return undefined;

@@ -6,14 +6,14 @@ import type { View } from '../../../engine/operation.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
 import type { Choice, ChoicesRequest } from '../dispatcher-interface.ts';
 import { secretsEverywhere, viewOfTarget } from '../routing/fleet-secrets.ts';
-import { fieldsOf } from './fields.ts';
+import { type FormField, fieldsOf } from './fields.ts';
 import { refusalForPastedKeys } from './raw.ts';
 
 /** Suggests secrets from the cache, and keys from the cache and Vault. */
 export async function findChoices(request: ChoicesRequest, home: View): Promise<readonly Choice[]> {
   if (refusalForPastedKeys({ ...request.rawArgs, typed: request.typed }) !== undefined) return [];
   const field = fieldsOf(request.command).find((each) => each.key === request.field);
-  const all = await optionsFor(field?.kind, request, home);
+  const all = await optionsFor(field, request, home);
   const typed = request.typed.toLowerCase();
   return all
     .filter((option) => option.toLowerCase().includes(typed))
@@ -23,13 +23,13 @@ export async function findChoices(request: ChoicesRequest, home: View): Promise<
 }
 
 async function optionsFor(
-  kind: string | undefined,
+  field: FormField | undefined,
   request: ChoicesRequest,
   home: View,
 ): Promise<readonly string[]> {
-  if (kind === 'target') return targets(request, secretsEverywhere(home, request.actor));
-  if (kind === 'property') return keys(request, home);
-  return fieldsOf(request.command).find((each) => each.key === request.field)?.choices ?? [];
+  if (field?.kind === 'target') return targets(request, secretsEverywhere(home, request.actor));
+  if (field?.kind === 'property') return keys(request, home);
+  return field?.choices ?? [];
 }
 
 /** Lists the secrets to choose from. If the user gave an ambiguous name, it lists only the secrets with that name. */

@@ -57,29 +57,27 @@ function deriveFields(command: Command): readonly FormField[] {
     ([key, type]) => [key, unwrap(type as z.core.$ZodType)] as const,
   );
   const controllingKeys = new Set(shape.flatMap(([, { meta }]) => Object.keys(meta.onlyWith ?? {})));
-  return shape.map(([key, { inner, required, isList, defaultValue, meta }]) => {
-    return {
-      key,
-      flag: flagName(key),
-      label: meta.title ?? key,
-      hint: meta.description ?? '',
-      kind: kindOf(inner, meta),
-      required,
-      requiredIfApplicable: meta.requiredIfApplicable ?? false,
-      requiredUnless: meta.requiredUnless,
-      isList,
-      isPositional: command.positional.includes(key),
-      isFreeText: meta.isFreeText ?? false,
-      isTime: meta.isTime ?? false,
-      acceptsSeveral: meta.acceptsSeveral ?? false,
-      isAskedLater: meta.isAskedLater ?? false,
-      meanings: meta.meanings ?? {},
-      hasDependents: controllingKeys.has(key),
-      onlyWith: meta.onlyWith ?? {},
-      ...choicesOf(inner, defaultValue),
-      ...boundsOf(inner),
-    };
-  });
+  return shape.map(([key, { inner, required, isList, defaultValue, meta }]) => ({
+    key,
+    flag: flagName(key),
+    label: meta.title ?? key,
+    hint: meta.description ?? '',
+    kind: kindOf(inner, meta),
+    required,
+    requiredIfApplicable: meta.requiredIfApplicable ?? false,
+    requiredUnless: meta.requiredUnless,
+    isList,
+    isPositional: command.positional.includes(key),
+    isFreeText: meta.isFreeText ?? false,
+    isTime: meta.isTime ?? false,
+    acceptsSeveral: meta.acceptsSeveral ?? false,
+    isAskedLater: meta.isAskedLater ?? false,
+    meanings: meta.meanings ?? {},
+    hasDependents: controllingKeys.has(key),
+    onlyWith: meta.onlyWith ?? {},
+    ...choicesOf(inner, defaultValue),
+    ...boundsOf(inner),
+  }));
 }
 
 interface Unwrapped {
@@ -91,18 +89,10 @@ interface Unwrapped {
 }
 
 /** The metadata that `.meta()` adds to an argument's schema. */
-interface FieldMeta {
+interface FieldMeta extends Partial<FormField> {
   readonly title?: string | undefined;
   readonly description?: string | undefined;
   readonly field?: 'target' | 'property' | undefined;
-  readonly requiredIfApplicable?: boolean | undefined;
-  readonly requiredUnless?: string | undefined;
-  readonly isFreeText?: boolean | undefined;
-  readonly isTime?: boolean | undefined;
-  readonly acceptsSeveral?: boolean | undefined;
-  readonly isAskedLater?: boolean | undefined;
-  readonly meanings?: Readonly<Record<string, string>> | undefined;
-  readonly onlyWith?: Readonly<Record<string, readonly string[]>> | undefined;
 }
 
 /**

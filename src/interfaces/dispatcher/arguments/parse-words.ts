@@ -44,11 +44,8 @@ export function parseWords(
 class WordParser {
   readonly errors: string[] = [];
   cluster: string | undefined;
-  readonly #takesCluster: boolean;
-  readonly #commandName: string;
+  readonly #command: Command;
   readonly #fields: readonly FormField[];
-  readonly #positionalKeys: readonly string[];
-  readonly #keywordFlags: readonly string[];
   readonly #values = new Map<string, RawValue>();
   /** Whether the word just before the remaining words was quoted. */
   readonly #wasQuoted: (remaining: readonly string[]) => boolean;
@@ -56,11 +53,8 @@ class WordParser {
 
   constructor(command: Command, wasQuoted: (remaining: readonly string[]) => boolean) {
     this.#wasQuoted = wasQuoted;
-    this.#commandName = command.name;
-    this.#takesCluster = clusterFieldOf(command) !== undefined;
+    this.#command = command;
     this.#fields = fieldsOf(command);
-    this.#positionalKeys = command.positional;
-    this.#keywordFlags = command.keywordFlags ?? [];
   }
 
   read(words: readonly string[]): void {
@@ -82,7 +76,7 @@ class WordParser {
     const at = text.indexOf('=');
     const name = at < 0 ? text : text.slice(0, at);
     const inline = at < 0 ? undefined : text.slice(at + 1);
-    const renamed = findRenamedFlag(this.#commandName, name);
+    const renamed = findRenamedFlag(this.#command.name, name);
     const plain = this.#fields.find((each) => each.flag === (renamed?.name ?? name));
     const negated = this.#fields.find((each) => each.kind === 'flag' && `no-${each.flag}` === name);
     const field = plain ?? negated;
@@ -111,7 +105,8 @@ class WordParser {
 
   #clusterFlag(value: string | undefined, flags: readonly string[]): void {
     const hint = flags.includes('vault') ? ' (did you mean --vault?)' : '';
-    if (!this.#takesCluster) this.errors.push(`this command can’t be limited to one cluster${hint}`);
+    if (!clusterFieldOf(this.#command))
+      this.errors.push(`this command can’t be limited to one cluster${hint}`);
     else if (value === undefined) this.errors.push('--cluster needs a value');
     else if (this.cluster !== undefined) this.errors.push('--cluster was specified twice');
     else this.cluster = value;
@@ -126,7 +121,7 @@ class WordParser {
     if (value === undefined) this.errors.push(`--${name} needs a value`);
     else if (field.isFreeText) this.#set(field, this.#freeText(value, remaining));
     else if (field.isTime) this.#set(field, this.#time(value, remaining));
-    else this.#set(field, findRenamedFlag(this.#commandName, name)?.values.get(value) ?? value);
+    else this.#set(field, findRenamedFlag(this.#command.name, name)?.values.get(value) ?? value);
   }
 
   /**
@@ -163,7 +158,7 @@ class WordParser {
       parseTypedDate([first, ...remaining.slice(0, length)].join(' ')) !== undefined;
     const dateLength = isDate(0) ? undefined : [5, 4, 3, 2].find(isDate);
     if (dateLength !== undefined) return [first, ...remaining.splice(0, dateLength)].join(' ');
-    const canContinue = /^(?:[\d.]+|in)$/i.test(first) || this.#position >= this.#positionalKeys.length;
+    const canContinue = /^(?:[\d.]+|in)$/i.test(first) || this.#position >= this.#command.positional.length;
     if (!canContinue) return first;
     while (isTimeWord(remaining[0] ?? '')) words.push(remaining.shift() ?? '');
     return words.join(' ');
@@ -174,12 +169,13 @@ class WordParser {
    * that it isn't the first argument.
    */
   #isKeywordFlag(word: string, remaining: readonly string[]): boolean {
-    const field = this.#fields.find((each) => each.flag === word && this.#keywordFlags.includes(each.key));
+    const { keywordFlags = [] } = this.#command;
+    const field = this.#fields.find((each) => each.flag === word && keywordFlags.includes(each.key));
     return field !== undefined && this.#values.size > 0 && remaining.length > 0;
   }
 
   #positional(word: string): void {
-    const key = this.#positionalKeys[this.#position];
+    const key = this.#command.positional[this.#position];
     const field = this.#fields.find((each) => each.key === key);
     if (this.#readExtraSecret(word, field)) return;
     if (field === undefined) {

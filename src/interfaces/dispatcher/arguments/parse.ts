@@ -72,10 +72,12 @@ export function parseCommand(
   if (hasValueAmong(requester, words)) return { kind: 'answer', card: typedValueCard(requester) };
   const [first = 'help', ...rest] = words;
   if (isHelp(first)) return readOverallHelp(options, rest);
-  const family = options.commands.some((command) => command.name.startsWith(`${first} `)) ? first : undefined;
-  if (family === undefined) return unknownCommand(options, words);
-  if (isHelp(rest[0] ?? 'help')) return readHelp(options, family, rest.slice(1));
+  if (isFamily(options, first) && isHelp(rest[0] ?? 'help')) return readHelp(options, first, rest.slice(1));
   return unknownCommand(options, words);
+}
+
+function isFamily({ commands }: ParseOptions, word: string): boolean {
+  return commands.some(({ name }) => name.startsWith(`${word} `));
 }
 
 function overviewFor({ commands, isForScript }: ParseOptions, family?: string): Card {
@@ -97,9 +99,7 @@ function readOverallHelp(options: ParseOptions, words: readonly string[]): Parse
   const [family, ...rest] = words;
   if (family === undefined) return { kind: 'answer', card: overviewFor(options) };
   if (asksForAll(words)) return { kind: 'answer', card: fullHelpOverview(commands) };
-  if (!commands.some((command) => command.name.startsWith(`${family} `)))
-    return unknownCommand(options, words);
-  return readHelp(options, family, rest);
+  return isFamily(options, family) ? readHelp(options, family, rest) : unknownCommand(options, words);
 }
 
 /** Reports an unknown command. Only a read-only command gets a button, so that a typo never leads to a change. */
@@ -295,15 +295,8 @@ function completeArguments(
   const command = typed.variantFor?.(rawArgs) ?? typed;
   const { args, problems, missing } = checkArguments(command, rawArgs, fieldLabel);
   if (Object.keys(problems).length > 0) {
-    const errors = problemsOf(command, rawArgs);
-    return {
-      kind: 'ask',
-      command,
-      rawArgs,
-      why: 'Some fields are not valid.',
-      problems,
-      card: usageCard(command, errors),
-    };
+    const card = usageCard(command, problemsOf(command, rawArgs));
+    return { kind: 'ask', command, rawArgs, why: 'Some fields are not valid.', problems, card };
   }
   if (missing.length > 0) {
     const errors = missing.map((key) => `${labelOf(command, key)} must be specified`);

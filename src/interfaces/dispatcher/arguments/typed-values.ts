@@ -7,7 +7,6 @@
 
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card } from '../../../core/cards/card.ts';
-import { isKnownError } from '../../../core/errors.ts';
 import { type Actor, KeyName } from '../../../core/names/names.ts';
 import { describeExposure } from '../../../core/pasted-keys.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
@@ -23,6 +22,7 @@ import {
 import type { Secrets } from '../../../engine/permissions/visible-secrets.ts';
 import { hasKey, readKeyTree } from '../../../keys/selection/nested.ts';
 import type { Command, CommandContext } from '../command.ts';
+import { unlessRefused } from '../unless-refused.ts';
 import { fieldsOf } from './fields.ts';
 import { hasUnlistedKeys, isNameAmong, namesIn } from './known-names.ts';
 import type { RawArguments } from './raw.ts';
@@ -165,15 +165,6 @@ export function visibleSecrets({ actor, secretsFor, allSecretsFor }: Requester):
 
 function isNameFor(requester: Requester): (word: string) => boolean {
   return isNameAmong(() => visibleSecrets(requester));
-}
-
-function unlessRefused<T>(lookUp: () => T): T | undefined {
-  try {
-    return lookUp();
-  } catch (error) {
-    if (isKnownError(error)) return undefined;
-    throw error;
-  }
 }
 
 /** Repeats none of the user's words, except names that the cluster has. */

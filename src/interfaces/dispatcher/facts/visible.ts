@@ -1,9 +1,9 @@
 /** Hides the parts of a result that the caller may not see. */
 
-import { isKnownError } from '../../../core/errors.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import type { ResultFacts } from '../../../core/result/schema.ts';
 import type { Secrets } from '../../../engine/permissions/visible-secrets.ts';
+import { unlessRefused } from '../unless-refused.ts';
 
 /**
  * Removes the entries that the caller may not see from a result, and reports only how many there are. ExternalSecrets
@@ -42,12 +42,7 @@ function countHidden(all: readonly unknown[] = [], visible: readonly unknown[] =
  * is revealed by mistake.
  */
 function readableNames(secrets: Pick<Secrets, 'all'>): ReadonlySet<string> {
-  try {
-    return new Set(secrets.all().map(formatObjectName));
-  } catch (error) {
-    if (!isKnownError(error)) throw error;
-    return new Set();
-  }
+  return new Set(unlessRefused(() => secrets.all().map(formatObjectName)));
 }
 
 function namespaceOf({ name }: { readonly name: string }): string {

@@ -43,7 +43,7 @@ const rules: Readonly<Partial<Record<Surprise['code'], { readonly guide: string 
 /** Why a plan is shown instead of run. */
 export type PlanOccasion = keyof typeof headings | 'surprising' | GateFinding;
 
-interface PlanCardOptions {
+export interface PlanCardOptions {
   readonly occasion: PlanOccasion;
   readonly surprises: readonly Surprise[];
   /** The findings that need confirmation. */

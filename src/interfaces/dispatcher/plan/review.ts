@@ -14,7 +14,7 @@ import { describeFindings, warningsAbout } from '../../../workflows/gate/wording
 import { type Command, type CommandContext, isReadOnly } from '../command.ts';
 import type { DispatchRequest } from '../dispatcher-interface.ts';
 import { typedCommand } from '../help.ts';
-import { describeSurprise, type PlanOccasion, planCard } from './cards.ts';
+import { describeSurprise, type PlanCardOptions, type PlanOccasion, planCard } from './cards.ts';
 import { RequestFindings } from './findings.ts';
 import { isDryRun, unknownPlan } from './flags.ts';
 import { answerActions, divideQuestions, saveAnswers, withoutKnownRereading } from './mounts.ts';
@@ -177,7 +177,7 @@ function withReview(context: CommandContext, request: Request): CommandContext {
     const lasting = typeof occasion === 'object' && findings.lastingAnswer(steps);
     const more = lasting ? [{ label: lasting.label, command: typed.with({ plan: lasting.id }) }] : [];
     throw new PlanShown(
-      planAnswer(context, steps, occasion, { command: typed, answers: [...answers, ...more], request }),
+      planAnswer(context, request, steps, { occasion, command: typed, answers: [...answers, ...more] }),
     );
   };
   const reviewWork = async (work: PlannedWork): Promise<PassedPlan> => {
@@ -262,17 +262,9 @@ function occasionToShow(
 
 function planAnswer(
   { view }: CommandContext,
+  request: Request,
   steps: readonly PlanStep[],
-  occasion: PlanOccasion,
-  {
-    command: confirmation,
-    answers,
-    request,
-  }: {
-    readonly request: Request;
-    readonly command: BotCommand | undefined;
-    readonly answers?: readonly Action[];
-  },
+  { occasion, command: confirmation, answers }: Omit<PlanCardOptions, 'findings' | 'surprises'>,
 ): CommandReply {
   const plan = shownPlan(steps);
   const id = request.findings.confirmationId(steps);
@@ -306,7 +298,7 @@ async function completePreview(
   if (steps === undefined) return answer;
   await noteStaleReads(context, steps);
   if (isDryRun(rawArgs))
-    return planAnswer(context, steps, 'dry-run', { command: confirmation?.command, request });
+    return planAnswer(context, request, steps, { occasion: 'dry-run', command: confirmation?.command });
   const withAnswers = { ...card, actions: [...actions, ...answerActions(context, request, steps)] };
   return withPlanId({ ...answer, card: withAnswers }, steps, context, request);
 }

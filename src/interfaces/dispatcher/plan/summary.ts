@@ -43,17 +43,23 @@ export function questionsIn(steps: readonly PlanStep[]): readonly MountQuestion[
   return steps.flatMap(({ question, isHidden }) => (isHidden === true ? [] : (question ?? [])));
 }
 
+const plainSurprises = [
+  noWayBack.reason,
+  'read-by-vault',
+  'drops-working-version',
+  'drops-encryption-key',
+  'other-key-unapplied',
+] as const;
+
 /** A consequence that someone who typed the command is unlikely to expect. */
 export type Surprise =
-  | { readonly code: 'no-way-back' }
-  | { readonly code: 'read-by-vault' }
-  | { readonly code: 'drops-working-version' }
-  | { readonly code: 'drops-encryption-key' }
-  | { readonly code: 'other-key-unapplied' }
-  | { readonly code: 'deletes-needed-version' | 'server-not-restarted'; readonly message: string }
+  | { readonly code: (typeof plainSurprises)[number] }
+  | {
+      readonly code: 'deletes-needed-version' | 'server-not-restarted' | 'key-caution';
+      readonly message: string;
+    }
   | { readonly code: 'mounted-file'; readonly workloads: readonly string[] }
   | { readonly code: 'first-start-password'; readonly app: string }
-  | { readonly code: 'key-caution'; readonly message: string }
   | { readonly code: 'password-hash'; readonly key: string }
   | { readonly code: 'other-clusters'; readonly named: string; readonly others: readonly string[] }
   | { readonly code: 'readers-left-behind'; readonly skipped: number; readonly total: number };
@@ -77,15 +83,7 @@ function findSideEffects(steps: readonly PlanStep[], named: string | undefined):
     return steps.flatMap(({ reason, message = '' }) =>
       reason === 'deletes-needed-version' || reason === 'key-caution' ? { code: reason, message } : [],
     );
-  const surprises: Surprise[] = (
-    [
-      noWayBack.reason,
-      'read-by-vault',
-      'drops-working-version',
-      'drops-encryption-key',
-      'other-key-unapplied',
-    ] as const
-  )
+  const surprises: Surprise[] = plainSurprises
     .filter((code) => steps.some(({ reason }) => reason === code))
     .map((code) => ({ code }));
   const ignored = steps.find(({ reason }) => reason === 'first-start-password');

@@ -1,6 +1,5 @@
 /** Looks up secrets and permissions across all Vault mounts, for use before a command has been routed to one mount. */
 
-import { isKnownError } from '../../../core/errors.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { View } from '../../../engine/operation.ts';
@@ -8,6 +7,7 @@ import type { Permission } from '../../../engine/permissions/permissions.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
 import { mountViews } from '../../../engine/views.ts';
 import type { FoundTarget } from '../command.ts';
+import { unlessRefused } from '../unless-refused.ts';
 import { routeTarget } from './route.ts';
 
 /** The secrets that the actor may read, in every mount whose clusters are loaded. Throws cache-not-ready if none is. */
@@ -24,12 +24,8 @@ export function secretsEverywhere(home: View, actor: Actor): readonly SyncedSecr
  */
 export function viewOfTarget(home: View, actor: Actor, target: string): View {
   const { fleet } = home;
-  try {
-    return fleet.viewOf(routeTarget(fleet, { actor, target, permission: 'read' }).view);
-  } catch (error) {
-    if (!isKnownError(error)) throw error;
-    return home;
-  }
+  const request = { actor, target, permission: 'read' } as const;
+  return unlessRefused(() => fleet.viewOf(routeTarget(fleet, request).view)) ?? home;
 }
 
 /** Returns the secret with this name in whichever mount has it. Undefined if the name is unknown or ambiguous. */
@@ -39,7 +35,7 @@ export function findEverywhere(
   target: string,
   permission: Permission = 'read',
 ): FoundTarget | undefined {
-  try {
+  return unlessRefused(() => {
     const view = viewOfTarget(home, actor, target);
     const found = secretsIn(view, actor).identify(target, permission).target;
     const mayHoldUpPod = view.workloads
@@ -49,8 +45,5 @@ export function findEverywhere(
         requires.some(({ secret, keys }) => secret === found.targetSecret && keys.length > 0),
       );
     return { ...found, mayHoldUpPod };
-  } catch (error) {
-    if (!isKnownError(error)) throw error;
-    return undefined;
-  }
+  });
 }

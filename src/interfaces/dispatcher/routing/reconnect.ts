@@ -1,8 +1,8 @@
 /** Reconnects to clusters that were unreachable, so that a command doesn't report one that has come back. */
 
-import { isKnownError } from '../../../core/errors.ts';
 import { type ViewName, viewOfMount } from '../../../core/ports/fleet.ts';
 import type { Fleet } from '../../../engine/operation.ts';
+import { unlessRefused } from '../unless-refused.ts';
 import type { Route } from './route.ts';
 
 /**
@@ -24,11 +24,6 @@ export async function reconnectFor(fleet: Fleet, findRoute: () => Route): Promis
  * fails, which may be because its cluster is unreachable.
  */
 function viewsOf(findRoute: () => Route): readonly ViewName[] | undefined {
-  try {
-    const route = findRoute();
-    return (route.stages ?? [route]).map(({ view }) => view);
-  } catch (error) {
-    if (!isKnownError(error)) throw error;
-    return undefined;
-  }
+  const route = unlessRefused(findRoute);
+  return route && (route.stages ?? [route]).map(({ view }) => view);
 }

@@ -97,12 +97,6 @@ export interface Interaction {
   readonly isButton?: boolean;
 }
 
-export function channelUserKey({
-  channel,
-  user,
-}: {
-  readonly channel: string;
-  readonly user: string;
-}): string {
+export function channelUserKey({ channel, user }: Readonly<Record<'channel' | 'user', string>>): string {
   return `${channel}/${user}`;
 }

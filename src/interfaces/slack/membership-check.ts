@@ -141,7 +141,7 @@ export function isUnknownPerson({ code }: SlackError): boolean {
   return ['user_not_found', 'user_not_visible', 'users_not_found'].includes(code);
 }
 
-function unconfirmedError(what: string): ChatelaineError {
+export function unconfirmedError(what: string): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-unreachable',
     activity: 'checking your identity',

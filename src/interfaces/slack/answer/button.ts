@@ -104,7 +104,7 @@ async function showDetails(context: SlackContext, interaction: Interaction, valu
   const details = renderDetails(text);
   await reportErrors(context, interaction, async () => {
     await showModal(context, interaction, details, 'cover').catch((error: unknown) => {
-      throw describeSlackFailure(toSlackError(error), 'showing the details', 'Nothing was changed.');
+      throw describeSlackFailure(error, 'showing the details', 'Nothing was changed.');
     });
   });
 }

@@ -13,6 +13,7 @@ import { type Interaction, isFirstDelivery, type SlackContext } from '../context
 import { type Form, formCallbackId } from '../forms/build.ts';
 import { errorsAt } from '../forms/errors.ts';
 import { readForm, readMetadata } from '../forms/read.ts';
+import { unconfirmedError } from '../membership-check.ts';
 import { reportErrors } from '../messages/reply.ts';
 import type { FormPayload, ViewSubmission } from '../payloads.ts';
 import { type Acknowledgement, Acknowledger, replaceForm } from '../receive/acknowledge.ts';
@@ -78,7 +79,7 @@ async function readSubmission(
     if (found === undefined) throw unknownForm();
     const claimedUser = { user: submission.user.id, team: submission.user.team_id };
     const actor = await waitAtMost(context.clock, memberCheckTimeoutMs, context.members.check(claimedUser));
-    if (actor === undefined) throw memberCheckTimeout();
+    if (actor === undefined) throw unconfirmedError('your identity in time');
     return {
       parsed: context.dispatcher.parseFields(found.command, found.rawArgs, actor),
       actor,
@@ -111,16 +112,6 @@ export function unknownForm(): ChatelaineError {
     problem: 'this form is from an older version of Chatelaine',
     state: 'Nothing was run.',
     next: 'Run the command again to open a new form.',
-  });
-}
-
-function memberCheckTimeout(): ChatelaineError {
-  return new ChatelaineError({
-    code: 'slack-unreachable',
-    activity: 'checking your identity',
-    problem: 'Slack didn’t confirm your identity in time',
-    state: 'Nothing was read or changed.',
-    next: 'Try again in a moment, or run the same command from a terminal.',
   });
 }
 

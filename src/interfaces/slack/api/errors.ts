@@ -78,11 +78,8 @@ function safeCode(code: unknown, otherwise: string): string {
 }
 
 /** Converts a Slack error into an error for users. `state` describes the situation after the failure. */
-export function describeSlackFailure(
-  slackError: SlackError,
-  activity: string,
-  state: string,
-): ChatelaineError {
+export function describeSlackFailure(error: unknown, activity: string, state: string): ChatelaineError {
+  const slackError = toSlackError(error);
   const refused = slackError.kind === 'refused';
   return new ChatelaineError({
     code: refused ? 'slack-refused' : 'slack-unreachable',

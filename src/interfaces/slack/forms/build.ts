@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import type { InputBlock, KnownBlock, ModalView, PlainTextElement, PlainTextOption } from '@slack/types';
+import { z } from 'zod';
 import { commandFromLine } from '../../../core/cards/bot-command.ts';
 import { plainText, type Text } from '../../../core/cards/card.ts';
 import {
@@ -33,11 +34,12 @@ export interface Form {
 }
 
 /** The data stored in a modal: just enough to find its command and channel again. */
-export interface FormMetadata {
-  readonly command: string;
-  readonly channel?: string | undefined;
-  readonly thread?: string | undefined;
-}
+export const FormMetadata = z.object({
+  command: z.string().max(200),
+  channel: z.string().max(40).optional(),
+  thread: z.string().max(40).optional(),
+});
+export type FormMetadata = z.infer<typeof FormMetadata>;
 
 export const formCallbackId = 'form';
 
@@ -235,12 +237,7 @@ const reviewBlock: InputBlock = {
   element: {
     type: 'radio_buttons',
     action_id: 'review',
-    options: [
-      {
-        text: { type: 'plain_text', text: 'I have checked the suggested answers', emoji: false },
-        value: 'yes',
-      },
-    ],
+    options: [{ text: plainTextElement('I have checked the suggested answers', 75), value: 'yes' }],
   },
 };
 
@@ -298,14 +295,8 @@ function externalSelect(field: FormField, value: RawValue | undefined): Element 
   // A name that is too long to be an option can still be typed.
   if (options.length < values.length) return textInput(field, value);
   const placeholder = plainTextElement('Type to search', 150);
-  if (field.isList) {
-    return {
-      type: 'multi_external_select',
-      min_query_length: 0,
-      placeholder,
-      ...(options.length === 0 ? {} : { initial_options: options }),
-    };
-  }
+  if (field.isList)
+    return { type: 'multi_external_select', min_query_length: 0, placeholder, ...initialOptions(options) };
   return { type: 'external_select', min_query_length: 0, placeholder, ...initialOption(options[0]) };
 }
 
@@ -351,6 +342,10 @@ function initialOption(option: PlainTextOption | undefined): { initial_option?: 
   return option === undefined ? {} : { initial_option: option };
 }
 
+function initialOptions(options: PlainTextOption[]): { initial_options?: PlainTextOption[] } {
+  return options.length === 0 ? {} : { initial_options: options };
+}
+
 /** Slack's limit for radio buttons. */
 const maxRadioButtons = 10;
 
@@ -361,13 +356,7 @@ const maxRadioButtons = 10;
 function staticSelect(field: FormField, value: RawValue | undefined): Element {
   const options = toOptions(field.choices, field.meanings);
   const chosen = options.filter((option) => toList(value).includes(option.value ?? ''));
-  if (field.isList) {
-    return {
-      type: 'multi_static_select',
-      options,
-      ...(chosen.length === 0 ? {} : { initial_options: chosen }),
-    };
-  }
+  if (field.isList) return { type: 'multi_static_select', options, ...initialOptions(chosen) };
   const explained =
     options.length <= maxRadioButtons && options.every(({ description }) => description !== undefined);
   return { type: explained ? 'radio_buttons' : 'static_select', options, ...initialOption(chosen[0]) };

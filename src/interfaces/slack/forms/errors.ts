@@ -32,10 +32,7 @@ const InputBlock = z.object({ type: z.literal('input'), block_id: z.string() });
  * the user an error of its own.
  */
 function inputBlockIds(form: FormPayload): readonly string[] {
-  return form.blocks
-    .map((block) => InputBlock.safeParse(block))
-    .filter((read) => read.success)
-    .map(({ data }) => data.block_id);
+  return form.blocks.flatMap((block) => InputBlock.safeParse(block).data?.block_id ?? []);
 }
 
 function errorText(problem: string): string {

@@ -5,7 +5,7 @@ import { type FormField, fieldsOf } from '../../dispatcher/arguments/fields.ts';
 import type { RawArguments, RawValue } from '../../dispatcher/arguments/raw.ts';
 import type { Command } from '../../dispatcher/command.ts';
 import type { FormPayload } from '../payloads.ts';
-import { type FormMetadata, fieldPrefix, moreOptionsId, noAnswer, rowPrefix } from './build.ts';
+import { FormMetadata, fieldPrefix, moreOptionsId, noAnswer, rowPrefix } from './build.ts';
 
 /** The values of a yes-or-no field. Its third choice, "Automatic", leaves the argument unset. */
 const answerValues: ReadonlyMap<string, boolean> = new Map([
@@ -107,16 +107,10 @@ function parseValue({ kind }: FormField, text: string): RawValue | undefined {
   return kind === 'number' && /^-?\d{1,15}(\.\d{1,6})?$/.test(text) ? Number(text) : text;
 }
 
-const Metadata = z.object({
-  command: z.string().max(200),
-  channel: z.string().max(40).optional(),
-  thread: z.string().max(40).optional(),
-});
-
 /** Returns undefined if the bot didn't build this form. */
 export function readMetadata(form: FormPayload): FormMetadata | undefined {
   try {
-    return Metadata.parse(JSON.parse(form.private_metadata));
+    return FormMetadata.parse(JSON.parse(form.private_metadata));
   } catch {
     return undefined;
   }

@@ -7,9 +7,9 @@ import { say, suggest } from '../../../core/cards/message.ts';
 import type { Clock } from '../../../core/clock.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import type { Log } from '../../../core/log.ts';
-import type { MessageRef, OperationSurface, ReplyTarget } from '../../../core/ports/surface.ts';
+import type { MessageRef, OperationSurface } from '../../../core/ports/surface.ts';
 import type { SlackCall } from '../api/client.ts';
-import { describeSlackFailure, SlackError, toSlackError } from '../api/errors.ts';
+import { describeSlackFailure, toSlackError } from '../api/errors.ts';
 import { EditQueue } from './edit-queue.ts';
 import { createEditRateLimit } from './edit-rate-limit.ts';
 import { noPreviewsOrMentions, type Posted, type PostedCard, type Poster, sendCard } from './post.ts';
@@ -120,7 +120,7 @@ export function createCardSurface(options: {
   return {
     async show(target, card, call, name) {
       try {
-        const place = readReplyTarget(target);
+        const place = parseTarget(SlackReplyTarget, target);
         const { isOutdated, ...shown } = await post(place, card, call, name);
         const key = editKey(shown);
         // The message already existed and shows an earlier card. Wait for the edit if the card is final, because the
@@ -132,39 +132,33 @@ export function createCardSurface(options: {
       } catch (error) {
         if (error instanceof ChatelaineError) throw error;
         throw describeSlackFailure(
-          toSlackError(error),
+          error,
           'posting the message in Slack',
           'The operation continues without progress updates.',
         );
       }
     },
     async update(shown, card, change, call) {
-      const ref = SlackMessageRef.safeParse(shown);
-      if (!ref.success) throw notSlackTargetError();
-      const key = editKey(ref.data);
+      const key = editKey(parseTarget(SlackMessageRef, shown));
       if (change.final) await waitForEdit(queue.finish(key, card, change), call);
       else queue.update(key, card, change);
     },
     async remove(shown) {
-      const ref = SlackMessageRef.safeParse(shown);
-      if (!ref.success) throw notSlackTargetError();
-      const { channel, ts } = ref.data;
+      const { channel, ts } = parseTarget(SlackMessageRef, shown);
       await call('chat.delete', { channel, ts }).catch((error: unknown) => {
         if (toSlackError(error).code === 'message_not_found') return;
         throw describeSlackFailure(
-          toSlackError(error),
+          error,
           'deleting a Slack message',
           'An outdated progress message couldn’t be deleted. A newer message shows the current progress.',
         );
       });
     },
     async reply(shown, card, { signal }, name) {
-      const ref = SlackMessageRef.safeParse(shown);
-      if (!ref.success) throw notSlackTargetError();
-      const { channel, ts, thread = ts } = ref.data;
+      const { channel, ts, thread = ts } = parseTarget(SlackMessageRef, shown);
       await poster.post(channel, card, signal, { thread, name }).catch((error: unknown) => {
         throw describeSlackFailure(
-          toSlackError(error),
+          error,
           'replying in a Slack thread',
           'The reply may not have been posted in the thread.',
         );
@@ -212,8 +206,8 @@ const SlackReplyTarget = z.object({
 
 type SlackReplyTarget = z.infer<typeof SlackReplyTarget>;
 
-function readReplyTarget(target: ReplyTarget): SlackReplyTarget {
-  const read = SlackReplyTarget.safeParse(target);
+function parseTarget<Target>(schema: z.ZodType<Target>, target: unknown): Target {
+  const read = schema.safeParse(target);
   if (read.success) return read.data;
   throw notSlackTargetError();
 }
@@ -231,32 +225,27 @@ function notSlackTargetError(): ChatelaineError {
 /** Waits until Slack has accepted a final state. If the caller gives up, the edit stays queued. */
 async function waitForEdit(edit: Promise<void>, { signal }: Call): Promise<void> {
   const activity = 'posting the result in Slack';
-  let stop: (() => void) | undefined;
-  const aborted = new Promise<never>((_, reject) => {
-    stop = () =>
-      reject(
-        new ChatelaineError({
-          code: 'slack-unreachable',
-          activity,
-          problem: 'Slack hasn’t accepted the last update yet',
-          state: 'The operation has finished, but its message is out of date.',
-          next: 'The message will be updated as soon as Slack accepts the edit.',
-        }),
-      );
-    if (signal.aborted) stop();
-    else signal.addEventListener('abort', stop, { once: true });
-  });
+  const state = 'The operation has finished, but its message is out of date.';
+  const { promise: aborted, reject } = Promise.withResolvers<never>();
+  const stop = (): void =>
+    reject(
+      new ChatelaineError({
+        code: 'slack-unreachable',
+        activity,
+        problem: 'Slack hasn’t accepted the last update yet',
+        state,
+        next: 'The message will be updated as soon as Slack accepts the edit.',
+      }),
+    );
+  if (signal.aborted) stop();
+  else signal.addEventListener('abort', stop, { once: true });
   try {
     await Promise.race([edit, aborted]);
   } catch (error) {
     if (error instanceof ChatelaineError) throw error;
-    throw describeSlackFailure(
-      error as SlackError,
-      activity,
-      'The operation has finished, but its message is out of date.',
-    );
+    throw describeSlackFailure(error, activity, state);
   } finally {
-    if (stop !== undefined) signal.removeEventListener('abort', stop);
+    signal.removeEventListener('abort', stop);
     edit.catch(() => undefined);
   }
 }

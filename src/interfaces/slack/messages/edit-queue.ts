@@ -56,9 +56,9 @@ export class EditQueue {
    */
   finish(key: string, card: Card, change: EditChange = {}): Promise<void> {
     this.#finished.set(key, true);
-    return new Promise((resolve, reject) => {
-      this.#enqueue(key, card, true, change).waiters.push({ resolve, reject });
-    });
+    const waiter = Promise.withResolvers<void>();
+    this.#enqueue(key, card, true, change).waiters.push(waiter);
+    return waiter.promise;
   }
 
   async drained(): Promise<void> {
@@ -191,12 +191,7 @@ interface Edit {
   change: EditChange;
   /** The earliest time to send the edit, on the monotonic clock. An urgent edit is sent without waiting for it. */
   readonly notBefore: number;
-  readonly waiters: Waiter[];
-}
-
-interface Waiter {
-  resolve(): void;
-  reject(error: unknown): void;
+  readonly waiters: PromiseWithResolvers<void>[];
 }
 
 /**

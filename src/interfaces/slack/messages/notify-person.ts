@@ -80,22 +80,11 @@ export function createNotifyPerson(options: {
       return;
     }
     const inThread: ThreadTarget = thread === undefined ? {} : { thread_ts: thread };
+    const postEphemeral = (message: SlackMessage): Promise<unknown> =>
+      call('chat.postEphemeral', { channel, user, ...inThread, ...message, ...noPreviewsOrMentions });
     const ways: (() => Promise<unknown>)[] = [
       () => sendCard(card, (message) => respond(responseUrl, { ...message, ...inThread })),
-      ...(channel === undefined
-        ? []
-        : [
-            () =>
-              sendCard(card, (message) =>
-                call('chat.postEphemeral', {
-                  channel,
-                  user,
-                  ...inThread,
-                  ...message,
-                  ...noPreviewsOrMentions,
-                }),
-              ),
-          ]),
+      ...(channel === undefined ? [] : [() => sendCard(card, postEphemeral)]),
       () => poster.postToPerson(user, card, signal, { name, ...(channel === undefined ? { thread } : {}) }),
     ];
     const deadline = clock.monotonic() + notifyTimeoutMs;

@@ -72,7 +72,7 @@ export function listen(app: App, options: ListenOptions): void {
    */
   function handle<Schema extends z.ZodType>(
     schema: Schema,
-    work: (body: z.infer<Schema>, acknowledger: Acknowledger) => Promise<void>,
+    work: (context: SlackContext, body: z.infer<Schema>, acknowledger: Acknowledger) => Promise<void>,
     { render, isRepeated = false }: HandleOptions = {},
   ): (request: Request) => Promise<void> {
     return async ({ body, context, ack }) => {
@@ -90,7 +90,7 @@ export function listen(app: App, options: ListenOptions): void {
         await acknowledger.acknowledge();
         return;
       }
-      const handled = logErrors(Promise.resolve().then(() => work(read.data, acknowledger)));
+      const handled = logErrors(Promise.resolve().then(() => work(slackContext, read.data, acknowledger)));
       const tellSlack = async (): Promise<void> => {
         const done = handled.then(() => true);
         if (isRepeated) await done;
@@ -113,26 +113,20 @@ export function listen(app: App, options: ListenOptions): void {
 
   const onCommand = handle(
     SlashCommand,
-    (slash, acknowledger) => {
+    (context, slash, acknowledger) => {
       const first = options.commands[slash.command] ?? slash.command.replace(/^\//, '');
-      return answerCommand(slackContext, slash, first, acknowledger);
+      return answerCommand(context, slash, first, acknowledger);
     },
     { render: (card) => ephemeralResponse(card, slackContext.commandNames) },
   );
-  const onAction = handle(BlockActions, (pressed, acknowledger) =>
-    answerAction(slackContext, pressed, acknowledger),
-  );
-  const onSubmission = handle(
-    ViewSubmission,
-    (sent, acknowledger) => answerSubmission(slackContext, sent, acknowledger),
-    { render: (card) => replaceForm(card, slackContext.commandNames) },
-  );
-  const onShortcut = handle(Shortcut, (used, acknowledger) =>
-    answerShortcut(slackContext, used, acknowledger),
-  );
+  const onAction = handle(BlockActions, answerAction);
+  const onSubmission = handle(ViewSubmission, answerSubmission, {
+    render: (card) => replaceForm(card, slackContext.commandNames),
+  });
+  const onShortcut = handle(Shortcut, answerShortcut);
   const onEvent = handle(
     EventCallback,
-    (reported, acknowledger) => answerEvent(slackContext, reported, options.commands, acknowledger),
+    (context, reported, acknowledger) => answerEvent(context, reported, options.commands, acknowledger),
     { isRepeated: true },
   );
 

@@ -7,7 +7,7 @@ import type { Clock } from '../../../core/clock.ts';
 import { ChatelaineError, describeUnknown } from '../../../core/errors.ts';
 import type { Log } from '../../../core/log.ts';
 import { clientOptions, type Fetch } from '../api/client.ts';
-import { describeSlackFailure, toSlackError } from '../api/errors.ts';
+import { describeSlackFailure } from '../api/errors.ts';
 import type { Identity } from '../identity.ts';
 import { createHttpReceiver } from './http-receiver.ts';
 import { superviseConnection } from './socket.ts';
@@ -89,7 +89,7 @@ function receiveOverSockets(options: ReceiveOptions, appToken: string): SlackRec
         await stop();
         const refused = error instanceof AggregateError ? (error.errors[0] as unknown) : error;
         throw describeSlackFailure(
-          toSlackError(refused),
+          refused,
           'opening Slack connections',
           'The bot can’t receive Slack requests.',
         );

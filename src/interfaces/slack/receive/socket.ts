@@ -76,10 +76,7 @@ export function superviseConnection(options: SuperviseOptions): Connection {
   const open = new Set<OpenConnection>();
   let up = false;
   let problem: string | undefined = 'is not open yet';
-  let settleFirst: { resolve(): void; reject(error: SlackError): void };
-  const firstUp = new Promise<void>((resolve, reject) => {
-    settleFirst = { resolve, reject };
-  });
+  const { promise: firstUp, ...settleFirst } = Promise.withResolvers<void>();
   firstUp.catch(() => undefined);
 
   /** Runs one connection until another is needed. Returns how long to wait before opening that one. */

@@ -1,6 +1,7 @@
 /** Renders text for Slack so that user input can't act as markup. */
 
 import { type Inline, plainText, type Text } from '../../../core/cards/card.ts';
+import type { Actor } from '../../../core/names/names.ts';
 
 /**
  * Renders text as Slack's mrkdwn, at most `maxLength` characters long, with an ellipsis if it was truncated.
@@ -74,15 +75,7 @@ export function escape(text: string): string {
   return text.replace(/[&<>]/g, (character) => escapes[character] ?? '');
 }
 
-function renderPerson({
-  id,
-  name,
-  surface,
-}: {
-  id: string;
-  name: string;
-  surface: string;
-}): readonly string[] {
+function renderPerson({ id, name, surface }: Actor): readonly string[] {
   return surface === 'slack' && /^[UW][A-Z0-9]{2,30}$/.test(id) ? [`<@${id}>`] : renderString(name);
 }
 

@@ -73,11 +73,7 @@ type Part = string | Markup | readonly Markup[];
 
 /** A template tag that escapes every interpolated value except `Markup`. */
 export function html(strings: TemplateStringsArray, ...parts: readonly Part[]): Markup {
-  return new Markup(
-    strings
-      .map((text, index) => text + (index < parts.length ? renderPart(parts[index] ?? '') : ''))
-      .join(''),
-  );
+  return new Markup(strings.map((text, index) => text + renderPart(parts[index] ?? '')).join(''));
 }
 
 function renderPart(part: Part): string {

@@ -81,12 +81,8 @@ export const valueRequests: RecordKind<StoredRequest> = {
 };
 
 /** Creates a store that keeps value requests in Leases in the bot's own namespace. */
-export function createRequestStore({
-  records,
-  clock,
-  randomBytes,
-  publicUrl,
-}: RequestStoreOptions): RequestStore {
+export function createRequestStore(options: RequestStoreOptions): RequestStore {
+  const { records, clock, randomBytes, publicUrl } = options;
   const requests = records.of(valueRequests);
   const names = createKnownNames({ list: (call) => records.list(valueRequests, call), clock });
 
@@ -123,7 +119,7 @@ export function createRequestStore({
       if (found === undefined) return undefined;
       const { hash: _, spent: _spent, expires, ...request } = found.record;
       const state = linkState(found.record, clock);
-      return { request: toRequest(request), check: checkCode(token), expires, state };
+      return { request, check: checkCode(token), expires, state };
     },
     async spend(token, call) {
       const found = await load(token, call);
@@ -210,9 +206,4 @@ function checkCode(token: string): string {
 function linkState({ spent, expires }: StoredRequest, clock: Clock): LinkState {
   if (spent) return 'used';
   return clock.now() >= Date.parse(expires) ? 'expired' : 'open';
-}
-
-function toRequest({ subject, ...rest }: Omit<StoredRequest, 'hash' | 'spent' | 'expires'>): ValueRequest {
-  const { into, ...description } = subject;
-  return { ...rest, subject: { ...description, ...(into === undefined ? {} : { into }) } };
 }

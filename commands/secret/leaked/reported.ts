@@ -1,6 +1,6 @@
 /** Finds the reported leaks in a scope that the user may close. */
 
-import { readMetadataIfAny } from '../../../src/changes/reading/reading.ts';
+import { readMetadataIfAny } from '../../../src/changes/holders/read-path.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { closeByPerson } from '../../../src/core/evidence.ts';
@@ -152,7 +152,7 @@ async function findInPath(
   { memory, orphaned }: { readonly memory: MountMemory; readonly orphaned: readonly OrphanedPath[] },
 ): Promise<readonly ReportedLeak[]> {
   const { vault, secretSync, fleet, view, records, actor } = mount;
-  const stored = await readMetadataIfAny(mount, path);
+  const stored = await readMetadataIfAny(vault, path, mount.call);
   if (stored === undefined) return [];
   const open = openLeaksIn(memory, path);
   const current = previewHistory(stored, openLeaksPatch(stored, open));

@@ -47,7 +47,7 @@ export class EditQueue {
   update(key: string, card: Card, change: EditChange = {}): void {
     if (change.reopen === true) this.#finished.delete(key);
     else if (this.#finished.has(key) || this.#pending.get(key)?.last === true) return;
-    this.#enqueue(key, card, false, change);
+    this.#enqueue(key, card, change);
   }
 
   /**
@@ -57,7 +57,7 @@ export class EditQueue {
   finish(key: string, card: Card, change: EditChange = {}): Promise<void> {
     this.#finished.set(key, true);
     const waiter = Promise.withResolvers<void>();
-    this.#enqueue(key, card, true, change).waiters.push(waiter);
+    this.#enqueue(key, card, change, waiter);
     return waiter.promise;
   }
 
@@ -68,10 +68,13 @@ export class EditQueue {
     });
   }
 
-  #enqueue(key: string, card: Card, last: boolean, change: EditChange): Edit {
+  /** Only a final state has a waiter. */
+  #enqueue(key: string, card: Card, change: EditChange, waiter?: PromiseWithResolvers<void>): void {
+    const last = waiter !== undefined;
     const existing = this.#pending.get(key);
     const notBefore = this.#options.clock.monotonic() + batchingMs;
     const edit: Edit = existing ?? { key, card, last, isUrgent: last, change, notBefore, waiters: [] };
+    if (last) edit.waiters.push(waiter);
     edit.card = card;
     edit.change = change;
     edit.last ||= last;
@@ -80,7 +83,6 @@ export class EditQueue {
     this.#dropOldest();
     if (edit.isUrgent) this.#wakeUp();
     if (!this.#running) void this.#run();
-    return edit;
   }
 
   /**

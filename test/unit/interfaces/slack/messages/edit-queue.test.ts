@@ -124,6 +124,12 @@ describe('the edit queue', () => {
     expect(outdated).toBe(1);
   });
 
+  test('rejects a final state that is cancelled before it is queued', async () => {
+    const { queue } = start();
+    const ended = queue.finish('last', card('stale'), { isStillWanted: () => false });
+    await expect(ended).rejects.toMatchObject({ code: 'not_wanted' });
+  });
+
   test('has room for a final state among many others', async () => {
     const { queue, clock, sent } = start();
     for (let index = 0; index < 100; index += 1) queue.update(`card ${index}`, card('working'));

@@ -1,7 +1,7 @@
 /** `secret accept`: records that the requester accepts a reviewer's edit of their pull request. */
 
 import { z } from 'zod';
-import { ChatelaineError, type ErrorCode } from '../../src/core/errors.ts';
+import { type ChatelaineError, type ErrorCode, errorBeforeChange } from '../../src/core/errors.ts';
 import { CommitId } from '../../src/core/names/names.ts';
 import { pullRequestLinks } from '../../src/features/pull-requests/cards.ts';
 import { canConfirmEdit } from '../../src/features/pull-requests/revisions/approval.ts';
@@ -80,11 +80,10 @@ export const accept = defineCommand({
 });
 
 function refusal(code: ErrorCode, problem: string, next: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code,
     activity: 'confirming an edit',
     problem,
-    state: 'Nothing was changed.',
     next,
   });
 }

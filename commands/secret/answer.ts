@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { type EntryAnswer, subjectOfAnswer, type WaitingState } from '../../src/changes/entry/progress.ts';
 import { checkSet } from '../../src/changes/operations/set/plan.ts';
 import { SetByHandState } from '../../src/changes/operations/set/state.ts';
-import { ChatelaineError } from '../../src/core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../src/core/errors.ts';
 import { requestCancellation } from '../../src/engine/cancellation.ts';
 import { journalName, journals } from '../../src/engine/journal/entry.ts';
 import type { Context } from '../../src/engine/operation.ts';
@@ -92,11 +92,10 @@ async function readWait(
 }
 
 function refusal(problem: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: 'answering a request',
     problem,
-    state: 'Nothing was changed.',
     next: 'See the request’s message for its current state.',
   });
 }

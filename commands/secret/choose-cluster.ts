@@ -1,7 +1,7 @@
 /** Chooses the cluster and the mount that a pull request is for. */
 
 import { z } from 'zod';
-import { ChatelaineError, isKnownError } from '../../src/core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../src/core/errors.ts';
 import { inCluster, withoutCluster } from '../../src/core/names/cluster-prefix.ts';
 import { isInFocus } from '../../src/core/names/locate.ts';
 import type { Actor, ClusterName } from '../../src/core/names/names.ts';
@@ -104,11 +104,10 @@ function chooseCluster(fleet: Fleet, request: ChangeRequest): ClusterName | unde
   const candidates = (owners.length > 1 && unloaded.length === 0 ? owners : allowed).map((cluster) =>
     inCluster(cluster, target),
   );
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'ambiguous-secret',
     activity: `choosing a cluster for ${quote(target)}`,
     problem: whyUnclear(owners, unloaded),
-    state: 'Nothing was changed.',
     next: `To choose a cluster, run the command again with ${candidates.slice(0, 5).join(' or ')}.`,
     candidates,
     argument: 'target',
@@ -164,11 +163,10 @@ function namedMount(views: readonly ViewName[], typed: string): ViewName {
 
 function mountUnclear(problem: string, views: readonly ViewName[]): ChatelaineError {
   const flags = views.map(({ vault, mount }) => `\`--mount ${vault}:${mount}\``);
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: 'choosing a Vault mount',
     problem,
-    state: 'Nothing was changed.',
     next: flags.length === 0 ? 'Omit `--mount`.' : `Run the command again with ${flags.join(' or ')}.`,
   });
 }

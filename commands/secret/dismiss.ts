@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { say, suggest, type Wording } from '../../src/core/cards/message.ts';
-import { ChatelaineError } from '../../src/core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../src/core/errors.ts';
 import { utcDate } from '../../src/core/expiry-date.ts';
 import type { MetadataChange } from '../../src/core/ports/vault.ts';
 import { count, listInProse } from '../../src/core/text.ts';
@@ -174,11 +174,10 @@ async function saveDismissals(
 }
 
 function dismissError({ name }: Secret, problem: string, next: Wording): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: `changing the to-do list for ${name}`,
     problem,
-    state: 'Nothing was changed.',
     next,
   });
 }

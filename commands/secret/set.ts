@@ -16,7 +16,7 @@ import { vaultLockKey } from '../../src/changes/write/vault-lock.ts';
 import type { Call } from '../../src/core/async/call.ts';
 import { type CommandReply, plainText } from '../../src/core/cards/card.ts';
 import { renderShellCommand } from '../../src/core/cards/shell-command.ts';
-import { ChatelaineError } from '../../src/core/errors.ts';
+import { errorBeforeChange } from '../../src/core/errors.ts';
 import { parseFutureExpiry } from '../../src/core/expiry-date.ts';
 import type { PlannedWork } from '../../src/engine/operation.ts';
 import { operationIdOf, start } from '../../src/engine/start.ts';
@@ -136,11 +136,10 @@ export const set = defineCommand({
 function futureDate(typed: string | undefined, now: number): string | undefined {
   const expiry = parseFutureExpiry(typed ?? 'never', now);
   if ('date' in expiry) return expiry.date;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: 'checking the expiry date',
     problem: `the expiry date ${expiry.problem}`,
-    state: 'Nothing was changed.',
     next: 'Specify the date on which the new value expires.',
   });
 }

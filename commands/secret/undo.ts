@@ -17,7 +17,7 @@ import type { SetState } from '../../src/changes/operations/set/state.ts';
 import { vaultLock } from '../../src/changes/write/vault-lock.ts';
 import { type CommandReply, formatMarkup } from '../../src/core/cards/card.ts';
 import { say, suggest } from '../../src/core/cards/message.ts';
-import { ChatelaineError } from '../../src/core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../src/core/errors.ts';
 import { formatPlainName } from '../../src/core/names/locate.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../src/core/names/names.ts';
 import { unusedFlagLines } from '../../src/core/unused-flags.ts';
@@ -280,11 +280,10 @@ async function restoreVersion(
 }
 
 function changedSincePreviewError({ target, mount, path, before }: SetState, from: number): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'vault-conflict',
     activity: `undoing the change to ${target}`,
     problem: `the newest version of ${mount}/${path} is v${before}, not v${from}`,
-    state: 'Nothing was changed.',
     next: say`To see what an undo would change now, run ${suggest('secret undo', { target, path })}.`,
   });
 }
@@ -351,12 +350,11 @@ function pairHasNoVersionsError(target: string): ChatelaineError {
 }
 
 function ambiguousUndoError(target: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'ambiguous-secret',
     activity: `undoing the change to ${target}`,
     problem:
       'the secret contains both KV values and database credentials, and you didn’t specify which to undo',
-    state: 'Nothing was changed.',
     next: say`To switch back to the previous database user, run ${suggest('secret undo', { target, overlap: true })}. To undo the change to the KV values, add \`--version N\`.`,
   });
 }

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
 import type { Card, Text } from '../../src/core/cards/card.ts';
-import { ChatelaineError } from '../../src/core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../src/core/errors.ts';
 import { isFleetOfOne, otherVaultName, shownVaultName, viewOfMount } from '../../src/core/ports/fleet.ts';
 import { quote } from '../../src/core/sanitize.ts';
 import type { Context, View } from '../../src/engine/operation.ts';
@@ -59,11 +59,10 @@ export function selectVaults(
 }
 
 function unknownVault(name: string, known: readonly string[]): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: 'looking up the Vault',
     problem: `there is no Vault named ${quote(name)}`,
-    state: 'Nothing was changed.',
     next:
       known.length === 0
         ? 'Only one Vault is configured, so you don’t need to specify a name.'

@@ -1,7 +1,7 @@
 /** `vault snapshot`: takes a Raft snapshot now. */
 
 import { z } from 'zod';
-import { ChatelaineError } from '../../src/core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../src/core/errors.ts';
 import { formatObjectName } from '../../src/core/names/names.ts';
 import { shownVaultName } from '../../src/core/ports/fleet.ts';
 import { start } from '../../src/engine/start.ts';
@@ -48,11 +48,10 @@ export const snapshot = defineCommand({
 });
 
 function notConfigured(): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'config-invalid',
     activity: 'requesting a snapshot',
     problem: 'no snapshot CronJob is configured',
-    state: 'Nothing was changed.',
     next: 'Set `snapshots.enabled` in the Helm values. If you already have your own CronJob, specify it in `config.recovery.snapshots` instead.',
   });
 }

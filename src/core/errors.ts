@@ -168,6 +168,11 @@ export class ChatelaineError extends Error implements ErrorDetails {
   }
 }
 
+/** For a request that stops before it has changed anything. */
+export function errorBeforeChange(details: Omit<ErrorDetails, 'state'>): ChatelaineError {
+  return new ChatelaineError({ ...details, state: 'Nothing was changed.' });
+}
+
 /** Returns an error's advice (`next`) with its suggested commands and mentions, so that another error can reuse it. */
 export function adviceOf(error: ChatelaineError): Message {
   return new Message(error.next, error);
@@ -193,6 +198,14 @@ export function amendError(error: ChatelaineError, change: Partial<ErrorDetails>
 /** Whether a caught value is a `ChatelaineError` and, if any codes are given, has one of them. */
 export function isKnownError(error: unknown, ...codes: readonly ErrorCode[]): error is ChatelaineError {
   return error instanceof ChatelaineError && (codes.length === 0 || codes.includes(error.code));
+}
+
+/** Returns a handler for a promise's `catch` that gives `fallback` for these codes, and rethrows any other error. */
+export function fallBackOn<const T>(codes: [ErrorCode, ...ErrorCode[]], fallback: T): (error: unknown) => T {
+  return (error) => {
+    if (!isKnownError(error, ...codes)) throw error;
+    return fallback;
+  };
 }
 
 /** Whether the error is a mistake in the user's request, which means that nothing is broken. */

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { BotCommand } from './cards/bot-command.ts';
-import { ChatelaineError } from './errors.ts';
+import { errorBeforeChange } from './errors.ts';
 import type { Focus } from './names/locate.ts';
 import type { ObjectName, VaultMount, VaultPath } from './names/names.ts';
 
@@ -130,11 +130,10 @@ export function planSettings(
 /** Stands in for every write during a dry run. */
 export function refuseWriteInDryRun(): Promise<never> {
   return Promise.reject(
-    new ChatelaineError({
+    errorBeforeChange({
       code: 'internal',
       activity: 'planning a dry run',
       problem: 'the command tried to make a change during a dry run, and was stopped',
-      state: 'Nothing was changed.',
       next: 'Report this as a bug.',
     }),
   );

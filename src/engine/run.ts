@@ -5,7 +5,7 @@ import { type Call, withDeadline } from '../core/async/call.ts';
 import { poll } from '../core/async/poll.ts';
 import type { Card } from '../core/cards/card.ts';
 import { internalError } from '../core/cards/error-card.ts';
-import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
+import { describeUnknown, errorBeforeChange, isKnownError } from '../core/errors.ts';
 import type { ViewName } from '../core/ports/fleet.ts';
 import type { NoteCode } from '../core/request-notes.ts';
 import { describeDuration } from '../core/time.ts';
@@ -572,11 +572,10 @@ export function assertNotExpired(
 ): void {
   const age = now - Date.parse(startedAt);
   if (age <= maxPendingMs || operation.isPending?.(state) !== true) return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'asked-too-long-ago',
     activity: 'starting this request',
     problem: `the request expired after ${describeDuration(age)} because no bot pod was available to start it`,
-    state: 'Nothing was changed.',
     next: `@${actor.name} can run the command again if it is still needed.`,
   });
 }

@@ -1,7 +1,7 @@
 /** Searches the whole repository for references to a Vault path or a file. */
 
 import { basename, dirname, join } from 'node:path/posix';
-import { isKnownError } from '../core/errors.ts';
+import { fallBackOn } from '../core/errors.ts';
 import type { VaultPath } from '../core/names/names.ts';
 import { trimEndSlashes } from '../core/text.ts';
 import { isYaml } from './built-paths.ts';
@@ -118,12 +118,7 @@ export async function readText(
   repository: Pick<RepositoryReader, 'readFile'>,
   path: string,
 ): Promise<string | undefined> {
-  try {
-    return await repository.readFile(path);
-  } catch (error) {
-    if (!isKnownError(error, 'forge-unexpected')) throw error;
-    return undefined;
-  }
+  return repository.readFile(path).catch(fallBackOn(['forge-unexpected'], undefined));
 }
 
 /**

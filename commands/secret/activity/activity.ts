@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Text } from '../../../src/core/cards/card.ts';
-import { ChatelaineError } from '../../../src/core/errors.ts';
+import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { staleCacheLines } from '../../../src/core/ports/cluster.ts';
 import { count } from '../../../src/core/text.ts';
 import { isTypedDuration, resolveTypedTime, withoutAgo } from '../../../src/core/typed-time.ts';
@@ -138,11 +138,10 @@ function parseUserId(text: string | undefined): string | undefined {
 function parsePeriod(since: string, now: number): { readonly from: number; readonly period: string } {
   const from = resolveTypedTime(since, now);
   if (from > now) {
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'bad-argument',
       activity: 'listing recent changes',
       problem: 'the --since date is in the future',
-      state: 'Nothing was changed.',
       next: 'Use an earlier date, or a duration such as 7d. Dates are interpreted as UTC.',
       argument: 'since',
     });

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { CommandReply, Text } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
-import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
+import { errorBeforeChange, isKnownError } from '../../../src/core/errors.ts';
 import { quote } from '../../../src/core/sanitize.ts';
 import { count } from '../../../src/core/text.ts';
 import { typedName } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
@@ -160,11 +160,10 @@ function matchAnswers(scope: Scope, typed: readonly string[]): readonly Answered
     const key = keys.get(id);
     if (key !== undefined && answer !== undefined && answers.findIndex((each) => each.id === id) === index)
       return { ...key, answer };
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: key === undefined ? 'no-such-property' : 'bad-argument',
       activity: 'classifying keys',
       problem: `${quote(id)} ${key === undefined ? 'is not among the keys that you can classify here' : 'has two different answers'}`,
-      state: 'Nothing was changed.',
       next: 'To list the keys, and any that were skipped, run the command without answers.',
     });
   });

@@ -1,6 +1,6 @@
 /** Checks what the scope of a new freeze covers, so that a mistyped scope isn't reported as frozen. */
 
-import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
+import { errorBeforeChange, isKnownError } from '../../../src/core/errors.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { count, plural } from '../../../src/core/text.ts';
 import type { View } from '../../../src/engine/operation.ts';
@@ -23,11 +23,10 @@ export function assertKnownCluster(scope: FreezeScope, { fleet }: CommandContext
   const named = scopeParts(scope).cluster;
   const all = fleet.clusters;
   if (named === undefined || all.some((cluster) => appliesInCluster(scope, cluster))) return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: 'checking the scope',
     problem: `there is no cluster named ${named}`,
-    state: 'Nothing was changed.',
     next:
       all.length === 0
         ? 'No named clusters are configured. Run the command again without a cluster name.'

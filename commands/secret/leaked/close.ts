@@ -2,7 +2,7 @@
 
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { CommandReply } from '../../../src/core/cards/card.ts';
-import { ChatelaineError } from '../../../src/core/errors.ts';
+import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { count, listInProse } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { LeakScope } from '../../../src/workflows/rotation/leaks/keys.ts';
@@ -43,11 +43,10 @@ export async function closeLeaks(
   const { find, nothing, question, caution, label, done } = ways[way];
   const leaks = await find(context, { scopes, keys });
   if (leaks.length === 0)
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'bad-argument',
       activity: `closing the leak in ${listInProse(scopes)}`,
       problem: nothing,
-      state: 'Nothing was changed.',
       next: 'The to-do list shows the open leaks.',
     });
   await assertNotFrozen(

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Action, CommandReply } from '../../../src/core/cards/card.ts';
-import { ChatelaineError } from '../../../src/core/errors.ts';
+import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { secretTargets } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { commandPart, defineCommand, type WiredTo } from '../../../src/interfaces/dispatcher/command.ts';
 import { uncheckedSources } from '../../../src/interfaces/dispatcher/facts/queries.ts';
@@ -128,11 +128,10 @@ export const list = defineCommand({
 
 function onlyName({ namespace, ...flags }: ListRequest): string | undefined {
   if (!Object.values(flags).some(Boolean)) return namespace;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: 'reading the arguments',
     problem: '`--unread` can’t be combined with other filters or with `--sort`',
-    state: 'Nothing was changed.',
     next: 'To narrow the list, add a part of a path.',
   });
 }

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { CommandReply } from '../../../src/core/cards/card.ts';
-import { ChatelaineError } from '../../../src/core/errors.ts';
+import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { KeyName, ResourceName, VaultPath } from '../../../src/core/names/names.ts';
 import type { RawArguments } from '../../../src/interfaces/dispatcher/arguments/raw.ts';
 import { reasonArgument, typedName } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
@@ -88,12 +88,11 @@ const schema = z.object({
 /** Throws if a flag for first values comes with those of a pull request. */
 export function assertNoFirstValueFlags(args: Readonly<Record<string, unknown>>): void {
   if (Object.keys(firstValueFlags).every((key) => args[key] === undefined)) return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: 'reading the arguments',
     problem:
       'the flags for the first values of an existing ExternalSecret can’t be combined with keys or with the flags of a pull request',
-    state: 'Nothing was changed.',
     next: 'Specify only the secret’s name.',
   });
 }

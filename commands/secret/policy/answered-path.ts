@@ -1,7 +1,7 @@
 /** Finds the path for which `secret policy` records an answer about a workload. */
 
 import { say, suggest } from '../../../src/core/cards/message.ts';
-import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../src/core/errors.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { type Secret, singlePath } from '../../../src/engine/permissions/visible-secrets.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
@@ -60,11 +60,10 @@ async function areKeys(
 
 /** The word isn't repeated, because it may be a value. */
 function notAKey(target: string, flag: AnswerFlag): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'no-such-property',
     activity: `changing the policy of ${target}`,
     problem: `one of the arguments is not a key of this secret, and \`--${flag}\` takes no value`,
-    state: 'Nothing was changed.',
     next: say`Use \`--${flag}\` for yes, or \`--no-${flag}\` for no. To list the keys, run ${suggest('secret status', { target })}.`,
     argument: 'properties',
   });

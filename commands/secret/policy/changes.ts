@@ -4,7 +4,7 @@ import { findConfirmableClusters } from '../../../src/changes/delivery/plan/clus
 import type { BotCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card, CommandReply } from '../../../src/core/cards/card.ts';
 import { type Message, say, suggest } from '../../../src/core/cards/message.ts';
-import { ChatelaineError } from '../../../src/core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../src/core/errors.ts';
 import { resolveExpiry } from '../../../src/core/expiry-date.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { planSettings } from '../../../src/core/plan.ts';
@@ -124,11 +124,10 @@ export async function saveRolePolicy(
   const { permissions, actor, rotations, call } = context;
   const [flag] = Object.keys(planSettings({ location, expires, 'renew-url': renewUrl }));
   if (flag !== undefined) {
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'bad-argument',
       activity: `setting the policy of the password for ${name}`,
       problem: `Vault manages this database password, so --${flag} doesn’t apply`,
-      state: 'Nothing was changed.',
       next: say`To rotate it on a schedule, run ${suggest('secret policy', { target: name, every: '90d', auto: true })}.`,
     });
   }
@@ -258,11 +257,10 @@ function notAutomaticError(target: string, { answers, lockedOut: [kept] }: Repla
           problem: `${quoteIfWord(kept)} can’t be rotated automatically, because it is a database password, and the database wouldn’t get the new value`,
           next: say`For details, run ${suggest('secret uses', { target, properties: [kept] })}.`,
         };
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'not-rotatable',
     activity: `scheduling automatic rotation for ${target}`,
     problem,
-    state: 'Nothing was changed.',
     next,
   });
 }

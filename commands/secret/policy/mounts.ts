@@ -8,7 +8,7 @@ import { followsAnswer, mayRereadFile, mountsValue } from '../../../src/changes/
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card, CommandReply } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
-import { ChatelaineError } from '../../../src/core/errors.ts';
+import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { formatPlainName, isOutsideRequest } from '../../../src/core/names/locate.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { type PlanStep, planSettings } from '../../../src/core/plan.ts';
@@ -109,13 +109,12 @@ function chooseWorkloads(
   const chosen = visible.some(needsAnswer) ? visible.filter((each) => !isSpare(each)) : visible;
   const isAmbiguous = name !== undefined && new Set(chosen.map((each) => namesOf(each).join())).size > 1;
   if (chosen.length > 0 && !isAmbiguous) return chosen;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: `changing the policy of ${target}`,
     problem: isAmbiguous
       ? `the workload could be ${chosen.map(formatWorkload).join(' or ')}`
       : `Chatelaine found no ${name === undefined ? '' : 'such '}workload that mounts the secret and needs an answer`,
-    state: 'Nothing was changed.',
     next: isAmbiguous
       ? 'Give --workload as KIND/NAME or NAMESPACE/NAME.'
       : `${rereads ? 'It needs none if Reloader restarts the workload. ' : ''}To list the workloads, run ${commandExample('secret uses', { target })}.`,

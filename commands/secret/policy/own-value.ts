@@ -5,7 +5,7 @@ import { findOverriddenKeys, toOwnValue } from '../../../src/changes/overrides/f
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
-import { ChatelaineError } from '../../../src/core/errors.ts';
+import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { isOutsideRequest, locate, qualifiedNamespace } from '../../../src/core/names/locate.ts';
 import type { VaultPath } from '../../../src/core/names/names.ts';
 import { planSettings } from '../../../src/core/plan.ts';
@@ -106,14 +106,13 @@ function choose<Item extends OverriddenVariable>(
   const meant = [...new Set(chosen.map(kindAndName))];
   if (meant.length === 1) return chosen;
   const missing = ownValue ? 'override of' : 'confirmation for';
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: `changing the policy of ${secret.name}`,
     problem:
       meant.length === 0
         ? `Chatelaine found no ${missing} that variable in that workload`
         : `the workload could be ${listInProse(meant)}`,
-    state: 'Nothing was changed.',
     next:
       meant.length === 0
         ? `Check --workload and --variable. To list the overrides, run ${commandExample('secret uses', { target: secret.name })}.`

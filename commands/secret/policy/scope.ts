@@ -5,7 +5,7 @@ import { describeHolder } from '../../../src/changes/verdict/inventory-cards.ts'
 import { isRecoverableOrFrozen } from '../../../src/core/async/interruption.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { type Card, type CommandReply, formatMarkup, type Text } from '../../../src/core/cards/card.ts';
-import { ChatelaineError, type ErrorCode } from '../../../src/core/errors.ts';
+import { type ChatelaineError, type ErrorCode, errorBeforeChange } from '../../../src/core/errors.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { listSome } from '../../../src/core/ports/doctor.ts';
 import { shownVaultName } from '../../../src/core/ports/fleet.ts';
@@ -169,11 +169,10 @@ async function readMount(
 }
 
 function scopeError(code: ErrorCode, problem: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code,
     activity: 'selecting the secrets',
     problem,
-    state: 'Nothing was changed.',
     next: 'Specify one namespace with a pattern such as `media/*`.',
   });
 }

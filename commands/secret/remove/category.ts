@@ -1,6 +1,11 @@
 /** Finds out what kind of object `secret remove` is about, if the user didn't say. */
 
-import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
+import {
+  type ChatelaineError,
+  errorBeforeChange,
+  fallBackOn,
+  isKnownError,
+} from '../../../src/core/errors.ts';
 import {
   planRemoval,
   type Removal,
@@ -37,20 +42,14 @@ async function planIfInGit(
   request: Request,
   category: Category,
 ): Promise<Removal | undefined> {
-  try {
-    return await planRemoval(context, { ...request, category });
-  } catch (error) {
-    if (isKnownError(error, 'manifest-missing')) return undefined;
-    throw error;
-  }
+  return planRemoval(context, { ...request, category }).catch(fallBackOn(['manifest-missing'], undefined));
 }
 
 function bothExist(target: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'ambiguous-secret',
     activity: 'planning a removal',
     problem: `both a Certificate and an encrypted Secret are named ${target}`,
-    state: 'Nothing was changed.',
     next: 'Choose one with `--category certificate` or `--category bootstrap`.',
     argument: 'category',
   });

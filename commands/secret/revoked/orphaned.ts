@@ -1,7 +1,7 @@
 /** Finds the leak of a secret that was removed, and closes it if Vault no longer has its path either. */
 
 import type { CommandReply, Text } from '../../../src/core/cards/card.ts';
-import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../src/core/errors.ts';
 import { closeSurvey } from '../../../src/core/evidence.ts';
 import { isNameOf } from '../../../src/core/names/locate.ts';
 import { type KeyName, lowerCase, namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
@@ -78,11 +78,10 @@ export function isNamed(
 
 function severalPaths(target: string, all: readonly RemovedSecret[]): ChatelaineError {
   const choices = all.map(({ record }) => `\`${record.target} --path ${record.path}\``);
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'ambiguous-secret',
     activity: `recording a revocation for ${target}`,
     problem: 'that secret is gone, and several of its paths have leaked',
-    state: 'Nothing was changed.',
     next: `Choose one with ${choices.join(' or ')}.`,
   });
 }
@@ -96,11 +95,10 @@ export async function closeDestroyedPath(
   const { target, path, mount } = record;
   const keys = named.length === 0 && record.keys.length === 1 ? record.keys : named;
   if (withdraw || keys.length === 0 || !keys.every((key) => record.keys.includes(key)))
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'bad-argument',
       activity: `recording a revocation for ${target}`,
       problem: `${mount}/${path} was deleted, so only these leaks are on record: ${listKeys(record.keys) || 'none'}`,
-      state: 'Nothing was changed.',
       next: 'Specify the keys that you revoked.',
     });
   context.reviewPlan([

@@ -15,7 +15,7 @@ import {
   type Text,
 } from '../../../src/core/cards/card.ts';
 import { commandExample, say, suggest } from '../../../src/core/cards/message.ts';
-import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../src/core/errors.ts';
 import { utcDate } from '../../../src/core/expiry-date.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { PlanStep } from '../../../src/core/plan.ts';
@@ -377,14 +377,13 @@ function withdrawActions(target: string, path: VaultPath, chosen: readonly Value
 
 function unclearError(target: string, pending: readonly ValueRecord[], withdraw: boolean): ChatelaineError {
   const state = withdraw ? 'recorded as revoked' : 'waiting to be revoked';
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: `${withdraw ? 'withdrawing' : 'recording'} a revocation for ${target}`,
     problem:
       pending.length === 0
         ? `none of its values is ${state}`
         : `your request must match one value for each key. ${capitalise(state)}: ${listValues(pending)}`,
-    state: 'Nothing was changed.',
     next:
       pending.length === 0
         ? say`To see what is on record, run ${suggest('secret status', { target })}.`

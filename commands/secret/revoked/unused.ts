@@ -1,7 +1,7 @@
 /** Closes the leak of a revoked value that the bot can't trace, because a person confirms that no app has it. */
 
 import type { CommandReply } from '../../../src/core/cards/card.ts';
-import { ChatelaineError } from '../../../src/core/errors.ts';
+import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { formatObjectName, type KeyName, namespaceOf } from '../../../src/core/names/names.ts';
 import { listKeys } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
@@ -27,11 +27,10 @@ export async function confirmUnused(
   const [first] = all;
   const isOnePath = all.every(({ mount, path }) => mount === first?.mount && path === first.path);
   if (first === undefined || !isOnePath || keys.length !== Math.max(1, new Set(request.keys).size))
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'bad-argument',
       activity: `closing the leak of ${request.target}`,
       problem: 'your request must match one revoked value on the to-do list for each key',
-      state: 'Nothing was changed.',
       next: 'Mark the value as revoked first. Then specify its key, and --path if the secret has several.',
     });
   const { target, mount, path, context: own } = first;

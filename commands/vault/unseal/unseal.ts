@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Card } from '../../../src/core/cards/card.ts';
 import { targetCommandsInCard } from '../../../src/core/cards/commands.ts';
-import { ChatelaineError } from '../../../src/core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../src/core/errors.ts';
 import type { Replica } from '../../../src/core/ports/vault.ts';
 import { quote } from '../../../src/core/sanitize.ts';
 import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
@@ -76,11 +76,10 @@ function unsealCard(requested: readonly Replica[], all: readonly Replica[]): Car
 }
 
 function unknownReplica(name: string, all: readonly Replica[]): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: 'looking up the Vault node',
     problem: `there is no Vault node named ${quote(name)}`,
-    state: 'Nothing was changed.',
     next: `Available nodes: ${[...new Set(all.map((each) => each.name))].join(', ')}.`,
   });
 }

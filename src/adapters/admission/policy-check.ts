@@ -4,7 +4,13 @@ import type { Call } from '../../core/async/call.ts';
 import { attempt, isRecoverable } from '../../core/async/interruption.ts';
 import { say, suggest, type Wording } from '../../core/cards/message.ts';
 import type { Clock } from '../../core/clock.ts';
-import { adviceOf, ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
+import {
+  adviceOf,
+  ChatelaineError,
+  errorBeforeChange,
+  isKnownError,
+  isTransient,
+} from '../../core/errors.ts';
 import type { AdmissionCheck, PolicyStatus } from '../../core/ports/admission.ts';
 import type { AnnotatedKind } from '../../core/ports/cluster.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
@@ -132,11 +138,10 @@ export class PolicyCheck implements AdmissionCheck<ProtectedKind> {
 
 function stillLoading(kind: ProtectedKind): ProbeResult {
   const why = `the bot tests its admission policy before making changes, but hasn’t found any ${kind} to run the test on yet`;
-  const transient = new ChatelaineError({
+  const transient = errorBeforeChange({
     code: 'cache-not-ready',
     activity: `testing the admission policy on ${kind}`,
     problem: why,
-    state: 'Nothing was changed.',
     next: 'Try again when the bot has loaded the cluster’s objects.',
   });
   return { status: { state: 'unknown', why, isTransient: true }, cacheable: false, transient };

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn } from '../../core/errors.ts';
 import type { ArgoCdSurvey, ArgoProject, DirectoryGenerator } from '../../core/ports/survey.ts';
 import { boundedText, listOf } from '../clients/kubernetes/fields.ts';
 import { listIfInstalled } from '../clients/kubernetes/list.ts';
@@ -19,10 +19,7 @@ export async function surveyArgoCd(reader: ArgoReader, call: Call): Promise<Argo
   const argo = await readArgoObjects(reader, call);
   if (argo === undefined) return undefined;
   const projects = await listIfInstalled(reader.send, 'AppProject', readProject, call).catch(
-    (error: unknown) => {
-      if (isKnownError(error, 'kubernetes-denied')) return undefined;
-      throw error;
-    },
+    fallBackOn(['kubernetes-denied'], undefined),
   );
   const { applications, isLocal } = localObjects(argo);
   const deploysElsewhere = ({ namespace, name }: ApplicationSet): boolean =>

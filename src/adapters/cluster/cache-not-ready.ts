@@ -1,7 +1,7 @@
 /** Explains why a cluster's cache can't answer: it is still loading, or loading has failed. */
 
 import { say, suggest } from '../../core/cards/message.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import type { InformerState } from '../clients/kubernetes/informer.ts';
 import { resources } from '../clients/kubernetes/resources.ts';
 
@@ -12,14 +12,13 @@ import { resources } from '../clients/kubernetes/resources.ts';
 export function cacheNotReady(missing: readonly InformerState[]): ChatelaineError {
   const failure = missing.find(({ isStarting }) => !isStarting)?.problem;
   const kinds = missing.map(({ kind }) => resources[kind].plural).join(', ');
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'cache-not-ready',
     activity: 'reading the cluster state',
     problem:
       failure === undefined
         ? `the bot is still loading Kubernetes resources (${kinds})`
         : `the bot can’t load Kubernetes resources, because ${failure}`,
-    state: 'Nothing was changed.',
     next:
       failure === undefined
         ? 'Try again in a moment.'

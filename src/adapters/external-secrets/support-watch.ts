@@ -1,6 +1,6 @@
 /** Tracks whether the cluster lacks a usable External Secrets, so that the bot can run without it. */
 
-import { ChatelaineError } from '../../core/errors.ts';
+import { errorBeforeChange } from '../../core/errors.ts';
 import type { UnsupportedSync } from '../../core/ports/cluster.ts';
 import { createApi } from '../clients/kubernetes/api.ts';
 import type { InformerState } from '../clients/kubernetes/informer.ts';
@@ -48,11 +48,10 @@ export class SupportWatch {
   assertSupported(): void {
     const found = this.unsupported();
     if (found === undefined) return;
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'kubernetes-unexpected',
       activity: 'reading the cluster’s ExternalSecrets',
       problem: `${found.problem}: ${found.evidence}`,
-      state: 'Nothing was changed.',
       next: `${found.next} Vault status and seal alerts work without External Secrets.`,
     });
   }

@@ -1,6 +1,6 @@
 /** Finds the cluster that a name belongs to, and combines the answers of all the clusters that use one KV mount. */
 
-import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { errorBeforeChange, isKnownError } from '../../core/errors.ts';
 import { clusterOf } from '../../core/names/cluster-prefix.ts';
 import type { Member } from './member.ts';
 
@@ -46,14 +46,13 @@ export class Members {
     const [member, ...more] = this.candidates(namespace);
     if (member !== undefined && more.length === 0) return member;
     const cluster = clusterOf(namespace);
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'config-invalid',
       activity: `looking for the cluster of ${namespace}`,
       problem:
         cluster === undefined
           ? `no cluster was specified for namespace ${namespace}`
           : `cluster ${cluster} is not configured for this Vault`,
-      state: 'Nothing was changed.',
       next:
         cluster === undefined
           ? 'Prefix the name with the cluster, as in `staging:media/jellyfin`.'
@@ -73,11 +72,10 @@ export class Members {
   requireAll(activity: string, clusters: readonly Member[] = this.all): void {
     const member = clusters.find((each) => each.problems().length > 0);
     if (member === undefined) return;
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'cache-not-ready',
       activity,
       problem: `Chatelaine has no current data from cluster ${member.name} (${member.firstProblem()})`,
-      state: 'Nothing was changed.',
       next: `Try again when cluster ${member.name} is reachable.`,
     });
   }

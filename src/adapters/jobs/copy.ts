@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../core/errors.ts';
 import { unexpectedResponse } from '../clients/kubernetes/errors.ts';
 import { type CronJob, isOwnedBy, Job, type JobContext } from './cron-job.ts';
 
@@ -101,11 +101,10 @@ export async function tryJobCopy(
  * a missing permission and for an exhausted quota.
  */
 function deniedOrQuotaError({ activity, problem }: ChatelaineError, namespace: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'kubernetes-denied',
     activity,
     problem: `${problem}, or the namespace’s Job quota is exhausted`,
-    state: 'Nothing was changed.',
     next: `Run \`kubectl describe quota -n ${namespace}\`, and check that the chart’s Role exists in that namespace.`,
   });
 }

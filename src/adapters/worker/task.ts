@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import type { Call } from '../../core/async/call.ts';
 import { fallBackTo } from '../../core/async/interruption.ts';
 import { pollUntilDeadline } from '../../core/async/poll.ts';
-import { ChatelaineError, isTransient } from '../../core/errors.ts';
+import { errorBeforeChange, isTransient } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { AmbiguousPath, IssuerEntry } from '../../core/ports/issuers.ts';
 import type { LoginCheck } from '../../core/ports/login-checks.ts';
@@ -63,11 +63,10 @@ export class WorkerTask {
     // A resumed request must not fail on a full quota, for example, and claim that nothing was changed.
     if (earlier !== undefined) return;
     if (cronJob === undefined) {
-      throw new ChatelaineError({
+      throw errorBeforeChange({
         code: 'kubernetes-missing',
         activity,
         problem: `${this.#hint.subject} isn’t installed: there is no CronJob ${formatObjectName(context.cronJob)}`,
-        state: 'Nothing was changed.',
         next: this.#hint.next,
       });
     }

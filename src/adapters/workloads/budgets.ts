@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn } from '../../core/errors.ts';
 import type { WorkloadName } from '../../core/ports/workloads.ts';
 import { listOf, StringMap } from '../clients/kubernetes/fields.ts';
 import { listInNamespace } from '../clients/kubernetes/list.ts';
@@ -39,10 +39,9 @@ export async function budgetsOf(
   call: Call,
 ): Promise<readonly string[] | undefined> {
   const where = { kind: 'PodDisruptionBudget', namespace: workload.namespace } as const;
-  const listed = await listInNamespace(context.api, where, call).catch((error: unknown) => {
-    if (!isKnownError(error, 'kubernetes-denied', 'kubernetes-missing')) throw error;
-    return [];
-  });
+  const listed = await listInNamespace(context.api, where, call).catch(
+    fallBackOn(['kubernetes-denied', 'kubernetes-missing'], []),
+  );
   if (listed.length === 0) return [];
   const budgets = Budgets.safeParse(listed).data;
   const labels = await readPodLabels(context, workload, call);

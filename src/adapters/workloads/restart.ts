@@ -2,7 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { RestartDenial, RolloutBaseline, WorkloadName } from '../../core/ports/workloads.ts';
 import { annotateOnce } from '../clients/kubernetes/annotate.ts';
@@ -61,11 +61,10 @@ export async function tryRestart(
 }
 
 function notRestartable(kind: 'CronJob' | 'HelmRelease', activity: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'kubernetes-unexpected',
     activity,
     problem: `a ${kind} can’t be restarted`,
-    state: 'Nothing was changed.',
     next: `It will pick up the new value on its next ${kind === 'CronJob' ? 'run' : 'upgrade'}.`,
   });
 }

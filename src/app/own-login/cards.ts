@@ -3,7 +3,7 @@
 import type { Action, Card, CommandReply, KeyAssumption, Text } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';
 import type { PlanStep } from '../../core/plan.ts';
 import { errorFacts } from '../../core/result/facts.ts';
@@ -161,11 +161,10 @@ export function sameVaultQuestion({ address, context, store }: Assumptions): str
 }
 
 export function vaultNotConfirmed({ address, context, store }: Assumptions): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'config-invalid',
     activity: 'checking the address of Vault',
     problem: `nothing shows that ${address} is the Vault that the context ${context} reads as ${nameOfStore(store)}`,
-    state: 'Nothing was changed.',
     next: `If they are different Vaults, correct VAULT_ADDR or --context. If they are the same, add --store-address ${quoteForShell(withoutLogin(store.server))}.`,
   });
 }

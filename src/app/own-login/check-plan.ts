@@ -11,7 +11,7 @@ import { type KvArea, policyPath } from '../../adapters/clients/vault/request.ts
 import type { Surveyor } from '../../adapters/cluster/survey.ts';
 import type { Call } from '../../core/async/call.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
-import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, fallBackOn } from '../../core/errors.ts';
 import { formatObjectName, VaultPath } from '../../core/names/names.ts';
 import { noWayBack, type PlanAction, type PlanStep } from '../../core/plan.ts';
 import { listSome } from '../../core/ports/doctor.ts';
@@ -109,18 +109,14 @@ function findChangedPaths(
 
 /** Threat: VAULT_ADDR leads to another cluster's Vault, or a bot elsewhere manages the path. */
 async function assertNotManaged({ adapter: { vault }, path }: ChangedPath, call: Call): Promise<void> {
-  const metadata = await vault.metadata(path, call).catch((error: unknown) => {
-    if (isKnownError(error, 'vault-missing')) return undefined;
-    throw error;
-  });
+  const metadata = await vault.metadata(path, call).catch(fallBackOn(['vault-missing'], undefined));
   if (metadata === undefined) return;
   const hasIssuer = showsIssuer(metadata);
   if (!hasIssuer && !showsSeveralClusters(metadata)) return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'not-rotatable',
     activity: `checking ${vault.mount}/${path}`,
     problem: `the metadata of ${vault.mount}/${path} shows that ${hasIssuer ? 'a bot changes this credential at its issuer' : 'a bot delivers it to another cluster'}`,
-    state: 'Nothing was changed.',
     next: 'Check that VAULT_ADDR is this cluster’s Vault. If it is, make the change with that bot.',
     guide: 'own-login.md#when-it-stops',
   });
@@ -174,11 +170,10 @@ function clusterNeedsOf({
 }
 
 function missingPermissions(code: 'vault-denied' | 'kubernetes-denied', problem: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code,
     activity: 'checking your permissions',
     problem,
-    state: 'Nothing was changed.',
     next: 'Ask for that permission, or use a login that has it.',
     guide: 'own-login.md#permissions',
   });

@@ -3,7 +3,7 @@
 import type { Surveyor } from '../../adapters/cluster/survey.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { isPasswordLike } from '../../core/value-shapes.ts';
 import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
@@ -31,11 +31,10 @@ export async function assertNoBot(
   const bot = await surveyor.installedBot(call).catch((error: unknown) => {
     if (!isRecoverable(error, call)) throw error;
     const problem = `Chatelaine can’t tell whether a bot manages the context ${context}, because ${error.problem}`;
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: error.code,
       activity,
       problem,
-      state: 'Nothing was changed.',
       next: error.next,
     });
   });

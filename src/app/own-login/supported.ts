@@ -2,7 +2,7 @@
 
 import type { Card } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { PlanAction, PlanStep } from '../../core/plan.ts';
 import type { View } from '../../engine/operation.ts';
@@ -100,11 +100,10 @@ export function assertPlanNeedsNoBot(steps: readonly PlanStep[]): void {
 }
 
 function needsBot(job: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'config-invalid',
     activity: 'running the command with --own-login',
     problem: `${job} requires a running bot`,
-    state: 'Nothing was changed.',
     next: 'To install the bot, run `chatelaine init` in your GitOps repository.',
     guide: 'own-login.md#what-needs-the-bot',
   });

@@ -1,6 +1,6 @@
 /** Works out a configuration from the stores in the user's cluster, for the CLI without a configuration file. */
 
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { isSameVault } from '../../core/names/vault-address.ts';
 import type { VaultStore } from '../../core/ports/survey.ts';
 import { trimSlashes } from '../../core/text.ts';
@@ -76,11 +76,10 @@ function likeness(
 }
 
 function noStore(context: string, problem: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'config-invalid',
     activity: 'looking for Vault',
     problem: `the context ${context} ${problem}`,
-    state: 'Nothing was changed.',
     next: 'Choose another cluster with --context NAME, or name a configuration file with --config FILE.',
   });
 }

@@ -6,7 +6,7 @@ import type { OwnToken } from '../../adapters/clients/vault/auth.ts';
 import { connectVault, type VaultOptions } from '../../adapters/clients/vault/connect.ts';
 import { openSurveyor, type Surveyor } from '../../adapters/cluster/survey.ts';
 import { ownTopology } from '../../adapters/topology/topology.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import type { OperationSurface } from '../../core/ports/surface.ts';
 import { oneLine } from '../../core/sanitize.ts';
 import type { Dispatcher } from '../../interfaces/dispatcher/dispatcher-interface.ts';
@@ -153,31 +153,28 @@ function vaultOpener(
 function readAddress(env: NodeJS.ProcessEnv): string | undefined {
   const address = readOwnAddress(env);
   if (address === undefined || url.safeParse(address).success) return address;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'config-invalid',
     activity: 'reading the address of Vault',
     problem: 'VAULT_ADDR or BAO_ADDR must be an http:// or https:// URL without a password',
-    state: 'Nothing was changed.',
     next: 'Correct or unset the variable.',
   });
 }
 
 function noAddress(): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'vault-login',
     activity: 'connecting to Vault',
     problem: 'VAULT_ADDR isn’t set',
-    state: 'Nothing was changed.',
     next: 'Set VAULT_ADDR, and log in with the Vault CLI.',
   });
 }
 
 function noKubeconfig(): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'config-invalid',
     activity: 'finding your cluster',
     problem: 'there is no kubeconfig, and no chatelaine.yaml in this directory',
-    state: 'Nothing was changed.',
     next: 'Pass --kubeconfig FILE or --config FILE. To try the bot without a cluster, run `chatelaine playground`.',
   });
 }

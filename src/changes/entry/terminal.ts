@@ -2,7 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import type { CommandReply } from '../../core/cards/card.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { SecretValues } from '../../core/ports/vault.ts';
 import type { SecretValue } from '../../core/secret-value.ts';
@@ -86,11 +86,10 @@ export async function writeEntered(
 }
 
 export function valueFileError(problem: string, next = 'Check the input of --from-file.'): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: 'reading the value',
     problem,
-    state: 'Nothing was changed.',
     next,
   });
 }

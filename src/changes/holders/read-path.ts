@@ -1,7 +1,7 @@
 /** Reads what Vault knows about a path that may not exist. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names/names.ts';
 import type { SecretMetadata, Vault } from '../../core/ports/vault.ts';
 
@@ -10,8 +10,5 @@ export function readMetadataIfAny(
   path: VaultPath,
   call: Call,
 ): Promise<SecretMetadata | undefined> {
-  return vault.metadata(path, call).catch((error: unknown) => {
-    if (!isKnownError(error, 'vault-missing')) throw error;
-    return undefined;
-  });
+  return vault.metadata(path, call).catch(fallBackOn(['vault-missing'], undefined));
 }

@@ -2,7 +2,7 @@
 
 import { backoff } from '../../core/async/backoff.ts';
 import { waitUntil } from '../../core/async/poll.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { isReconciled, type Workload } from '../../core/ports/workloads.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
@@ -102,10 +102,9 @@ async function findUnfinishedSiblings(context: CredentialContext): Promise<reado
       own.some(({ issuer, identity }) => other.issuer === issuer && other.identity === identity),
   );
   for (const { path, secretKey } of siblings) {
-    const metadata = await vault.metadata(path, call).catch((error: unknown) => {
-      if (!isKnownError(error, 'vault-missing')) throw error;
-      return { ...noEntries, currentVersion: 0, versions: [] };
-    });
+    const metadata = await vault
+      .metadata(path, call)
+      .catch(fallBackOn(['vault-missing'], { ...noEntries, currentVersion: 0, versions: [] }));
     // The requester may have no permission to see that path.
     if (keyStateOf(setupOf(context, path), metadata, secretKey).oldCredentials.mayBeInUse)
       return [

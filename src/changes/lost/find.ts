@@ -1,7 +1,7 @@
 /** Tells a value that Vault has lost from one that it never had. A Secret keeps a lost value until its next sync. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn } from '../../core/errors.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { SecretMetadata, Vault } from '../../core/ports/vault.ts';
@@ -129,10 +129,7 @@ export async function findLosses(
   const others = await readKeys(
     access,
     shared.flatMap(pathsOf).filter((each) => each !== path),
-  ).catch((error: unknown) => {
-    if (!isKnownError(error, 'vault-denied')) throw error;
-    return undefined;
-  });
+  ).catch(fallBackOn(['vault-denied'], undefined));
   const lossesIf = (keys: readonly KeyName[] | undefined): Loss[] =>
     readers.flatMap((reader) => lossOf(reader, path, keys, others) ?? []);
   // A path may also have no keys because their names aren't supported, which only its metadata can show.
@@ -194,8 +191,5 @@ async function readEarlierKeys(
 }
 
 function unlessGone<T>(request: Promise<T>): Promise<T | undefined> {
-  return request.catch((error: unknown) => {
-    if (!isKnownError(error, 'vault-missing', 'vault-deleted')) throw error;
-    return undefined;
-  });
+  return request.catch(fallBackOn(['vault-missing', 'vault-deleted'], undefined));
 }

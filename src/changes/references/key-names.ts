@@ -3,7 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
-import { type ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { type ChatelaineError, fallBackOn } from '../../core/errors.ts';
 import type { KeysAt, SyncedSecret, VaultWrite } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
@@ -27,9 +27,7 @@ export async function readKeyNames(
 ): Promise<KeyNames> {
   const paths = [...new Set(readers.flatMap(pathsOf))];
   const found = await mapConcurrently(paths, maxConcurrentReads, async (path) => {
-    const tree = await existingKeys(vault, path, call).catch((error: unknown) => {
-      if (!isKnownError(error, 'vault-denied')) throw error;
-    });
+    const tree = await existingKeys(vault, path, call).catch(fallBackOn(['vault-denied'], undefined));
     return [path, tree && [...tree.keys()]] as const;
   });
   const names = new Map(found);

@@ -2,7 +2,7 @@
 
 import { attempt } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn } from '../../core/errors.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { KeyTree } from '../../core/ports/vault.ts';
 import { runsPods, type Workload } from '../../core/ports/workloads.ts';
@@ -62,10 +62,9 @@ async function readSharedTree(
   delivered: DeliveredKeys,
 ): Promise<KeyTree | undefined> {
   if (delivered.keys.length < 2 || !hasAnyPod(consumers, delivered)) return undefined;
-  return readKeyTree(vault, delivered.path, call).catch((error: unknown) => {
-    if (!isKnownError(error, 'vault-missing', 'vault-deleted', 'vault-denied')) throw error;
-    return undefined;
-  });
+  return readKeyTree(vault, delivered.path, call).catch(
+    fallBackOn(['vault-missing', 'vault-deleted', 'vault-denied'], undefined),
+  );
 }
 
 async function hasRunInPod(

@@ -1,7 +1,7 @@
 /** Defines which writes a freeze covers. */
 
 import { z } from 'zod';
-import { ChatelaineError } from '../../core/errors.ts';
+import { errorBeforeChange } from '../../core/errors.ts';
 import { clusterOf, withoutCluster } from '../../core/names/cluster-prefix.ts';
 import { type ClusterName, restoreAsterisks } from '../../core/names/names.ts';
 import { coversPattern } from './patterns.ts';
@@ -171,11 +171,10 @@ export function describePlace(scope: FreezeScope): string {
 export function parseScope(given: FreezeScope | undefined, cluster?: string): FreezeScope {
   const named = clusterOf(given ?? '') ?? cluster;
   if (cluster !== undefined && named !== cluster) {
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'bad-argument',
       activity: 'checking the scope',
       problem: `the scope specifies cluster ${named}, but --cluster specifies ${cluster}`,
-      state: 'Nothing was changed.',
       next: 'Specify the cluster in only one place.',
     });
   }

@@ -1,6 +1,6 @@
 /** Decides what a name without a cluster means if several clusters have an ExternalSecret with that name. */
 
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { locate, locateName, noFocus } from '../../core/names/locate.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { SecretSync, SyncedSecret } from '../../core/ports/secret-sync.ts';
@@ -38,11 +38,10 @@ function sourcesOf({ namespace, reads, staticRoles = [], dynamicRoles }: SyncedS
 
 export function differentPerCluster(candidates: readonly string[]): ChatelaineError {
   const { name } = locateName(noFocus, candidates[0] ?? '');
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'ambiguous-secret',
     activity: `looking for ${name}`,
     problem: `each cluster has its own value for ${name} (${candidates.join(', ')})`,
-    state: 'Nothing was changed.',
     next: 'Choose a cluster.',
     candidates,
     argument: 'target',

@@ -2,7 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { fallBackTo } from '../../core/async/interruption.ts';
-import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { errorBeforeChange, isKnownError } from '../../core/errors.ts';
 import { locate, noFocus, qualifiedName } from '../../core/names/locate.ts';
 import { type Actor, formatObjectName } from '../../core/names/names.ts';
 import type { Certificate, Certificates } from '../../core/ports/certificates.ts';
@@ -62,11 +62,10 @@ export function onlyCertificateOf<T extends Certificate>(target: string, named: 
   const [found, another] = named;
   if (found === undefined || another === undefined) return found;
   const candidates = named.map(formatObjectName);
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'ambiguous-secret',
     activity: `looking for ${quote(target)}`,
     problem: `${named.length} certificates have that name`,
-    state: 'Nothing was changed.',
     next: `Specify one of: ${candidates.slice(0, 5).join(', ')}.`,
     candidates,
     argument: 'target',

@@ -2,7 +2,7 @@
 
 import { say, suggest } from '../../core/cards/message.ts';
 import { closestMatch } from '../../core/closest-match.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import {
   formatPlainName,
   type LocatedName,
@@ -262,11 +262,10 @@ function onlyOne(
 ): SyncedSecret | undefined {
   const candidates = [...new Set(found.map(formatPlainName))].map((name) => qualifiedName({ cluster, name }));
   if (candidates.length < 2) return found[0];
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'ambiguous-secret',
     activity: `looking for ${quote(target)}`,
     problem: `${candidates.length} secrets have that name (${candidates.join(', ')})`,
-    state: 'Nothing was changed.',
     next: 'Specify the namespace too.',
     candidates,
     namedPath,
@@ -352,11 +351,10 @@ export function notInMount(target: string, secretSync: SecretSync, owner: Object
 }
 
 function invalidTarget(target: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: `looking for ${quote(target)}`,
     problem: `${quote(target)} is not a valid name`,
-    state: 'Nothing was changed.',
     next: 'Specify a secret as `media/jellyfin`, or as `jellyfin` if the name is unique.',
   });
 }
@@ -481,11 +479,10 @@ export function singlePath(secret: Secret, mount: string): VaultPath {
   const [path] = secret.paths;
   if (path !== undefined && secret.paths.length === 1) return path;
   if (path === undefined) {
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'bad-argument',
       activity: `looking for ${secret.name}`,
       problem: `${secret.staticRoles.length > 0 ? 'Vault manages this database password' : 'Vault generates these credentials'}, so there is no stored value to change`,
-      state: 'Nothing was changed.',
       next: say`To get ${secret.staticRoles.length > 0 ? 'a new password' : 'new credentials'}, run ${suggest('secret rotate', { target: secret.name })}`,
     });
   }
@@ -495,11 +492,10 @@ export function singlePath(secret: Secret, mount: string): VaultPath {
     const names = keysIn(each);
     return `${mount}/${each}${names.length === 0 ? '' : ` (${names.join(', ')})`}`;
   });
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'ambiguous-secret',
     activity: `looking for ${secret.name}`,
     problem: `this secret reads from ${secret.paths.length} Vault paths: ${described.join(', ')}`,
-    state: 'Nothing was changed.',
     next: 'Specify which key you want to change.',
     candidates: [...new Set(secret.paths.flatMap(keysIn))],
     argument: 'properties',

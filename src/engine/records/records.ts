@@ -12,7 +12,7 @@
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import type { Clock } from '../../core/clock.ts';
-import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, fallBackOn, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import { refuseWriteInDryRun } from '../../core/plan.ts';
 import { ignoreConflict, type Lease, type Leases, type NewLease } from '../../core/ports/leases.ts';
@@ -286,11 +286,10 @@ function maySign<T>(kind: RecordKind<T>, record: T, signer: Signer): boolean {
 }
 
 function notSignable(name: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'record-rejected',
     activity: `writing the Lease ${name}`,
     problem: 'the CLI can’t make a request on behalf of another user',
-    state: 'Nothing was changed.',
     next: 'Run the command in Slack.',
   });
 }
@@ -418,9 +417,7 @@ export class Records<T> {
   /** Removes a record, unless it was changed since it was read. Safe to repeat. Throws like `change`. */
   async forget(stored: StoredRecord<unknown>, call: Call): Promise<void> {
     this.#assertReplaceable(stored);
-    await this.#store.leases.remove(stored.lease, call).catch((error: unknown) => {
-      if (!isKnownError(error, 'kubernetes-conflict')) throw error;
-    });
+    await this.#store.leases.remove(stored.lease, call).catch(fallBackOn(['kubernetes-conflict'], undefined));
   }
 
   #nameOf(id: string | undefined = this.#kind.instance): string {

@@ -1,6 +1,6 @@
 /** Describes a stored record that the bot can't use. */
 
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import type { Lease } from '../../core/ports/leases.ts';
 
 export interface RejectedRecord {
@@ -36,11 +36,10 @@ export function rejectedError(
   rejected: RejectedRecord,
   activity = `reading the Lease ${rejected.lease.name}`,
 ): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'record-rejected',
     activity,
     problem: describeRejected(rejected),
-    state: 'Nothing was changed.',
     next: remedyFor(rejected),
   });
 }

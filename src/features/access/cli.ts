@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { renderShellCommand, type ShellCommand, type VaultProduct } from '../../core/cards/shell-command.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { exitCodes } from '../../interfaces/terminal/result.ts';
 import type { TerminalSession } from '../feature.ts';
 import { approveCommand, fetchCommand, parseTicket } from './commands.ts';
@@ -47,11 +47,10 @@ function findVaultCli({ PATH = '', BAO_ADDR, BAO_TOKEN }: NodeJS.ProcessEnv): Va
 }
 
 function missingProgram(problem: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'config-invalid',
     activity: 'starting the Vault CLI',
     problem,
-    state: 'Nothing was changed.',
     next: 'Run this command on your own machine, in a shell where you are logged in to Vault.',
   });
 }

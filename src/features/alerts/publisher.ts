@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Call, within } from '../../core/async/call.ts';
 import type { Card } from '../../core/cards/card.ts';
 import type { Clock } from '../../core/clock.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn } from '../../core/errors.ts';
 import type { CardChange, MessageRef, ReplyTarget, ThreadedSurface } from '../../core/ports/surface.ts';
 import type { RecordKind } from '../../engine/records/records.ts';
 import {
@@ -123,9 +123,7 @@ export class IncidentPublisher<S extends Incidents> {
   async #reply(messageRef: MessageRef, card: Card, name: string, signal: AbortSignal): Promise<void> {
     const { surface } = this.#options;
     await this.#withTimeout(signal, (call) => surface.reply(messageRef, card, call, name)).catch(
-      (error: unknown) => {
-        if (!isKnownError(error, 'slack-refused')) throw error;
-      },
+      fallBackOn(['slack-refused'], undefined),
     );
   }
 
@@ -146,9 +144,7 @@ export class IncidentPublisher<S extends Incidents> {
       card,
       { final, isStillWanted: () => this.#isStillActive(number) },
       signal,
-    ).catch((error: unknown) => {
-      if (!isKnownError(error, 'slack-refused')) throw error;
-    });
+    ).catch(fallBackOn(['slack-refused'], undefined));
     this.#lastCards.set(number, text);
   }
 

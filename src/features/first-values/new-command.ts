@@ -5,7 +5,7 @@ import type { Call } from '../../core/async/call.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { type Action, type CommandReply, capitalise } from '../../core/cards/card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { visibleNamespaces } from '../../engine/permissions/permissions.ts';
 import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts';
 import type { CommandContext, FormContent } from '../../interfaces/dispatcher/command.ts';
@@ -100,11 +100,10 @@ function namedSource(
   if (fromSecret === undefined) return undefined;
   if (copy === true && from === undefined)
     return { reader: secrets.find(target, 'read').target, name: fromSecret };
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: 'reading the arguments',
     problem: '`--from-secret` needs `--copy`, and can’t be combined with `--from`',
-    state: 'Nothing was changed.',
     next: say`To copy that Secret, run ${suggest('secret new', { target, copy: true, fromSecret })}.`,
   });
 }

@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { openGit, openKubernetes, type StartOptions, serviceSourceOf } from '../../app/connect/adapters.ts';
 import { readSigningKeys } from '../../app/signing-keys.ts';
-import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { ChatelaineError, errorBeforeChange, isKnownError } from '../../core/errors.ts';
 import type { RecordCheck } from '../../engine/doctor.ts';
 import { RecordStore } from '../../engine/records/records.ts';
 import type { SigningKeys } from '../../engine/records/signature.ts';
@@ -90,11 +90,10 @@ function migrationInterrupted(): ChatelaineError {
 }
 
 function notATerminal(): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: 'starting the migration',
     problem: 'standard input is not a terminal',
-    state: 'Nothing was changed.',
     next: 'Pass `-it` to kubectl, or use `--dry-run` to list the records.',
   });
 }

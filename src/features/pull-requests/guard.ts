@@ -2,7 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { locate } from '../../core/names/locate.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { GitHost, Proposal } from '../../core/ports/git-host.ts';
@@ -99,21 +99,19 @@ function assertEditIsKnown(record: ProposalRecord, pull: Proposal): void {
   const commit = revisedCommit(record, pull);
   if (pull.state !== 'merged' || commit === undefined) return;
   if (revised?.commit === commit && revised.problem === undefined) return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'not-permitted',
     activity: 'checking the approval',
     problem: `no initial value can be written yet, because pull request #${pull.number} was edited and merged, and Chatelaine hasn’t confirmed its approval`,
-    state: 'Nothing was changed.',
     next: `Try again in a minute. If it has no approval, someone must approve it first. See ${pull.url}`,
   });
 }
 
 function notApprovedYet({ properties: keys, proposal, target }: ProposalProgress): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'not-permitted',
     activity: 'checking the approval',
     problem: `the initial value for ${listInProse(keys)} can’t be written until someone else approves pull request #${proposal?.number ?? 0}`,
-    state: 'Nothing was changed.',
     next: `The value will be written automatically once the pull request is approved. See ${proposal?.url ?? target}`,
   });
 }

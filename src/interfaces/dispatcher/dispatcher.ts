@@ -8,7 +8,13 @@ import { type CardState, type CommandReply, withVault } from '../../core/cards/c
 import { errorCard, internalError } from '../../core/cards/error-card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import type { Clock } from '../../core/clock.ts';
-import { ChatelaineError, describeUnknown, type ErrorCode, isKnownError } from '../../core/errors.ts';
+import {
+  type ChatelaineError,
+  describeUnknown,
+  type ErrorCode,
+  errorBeforeChange,
+  isKnownError,
+} from '../../core/errors.ts';
 import type { LogFields } from '../../core/log.ts';
 import type { Actor } from '../../core/names/names.ts';
 import { isFleetOfOne } from '../../core/ports/fleet.ts';
@@ -345,11 +351,10 @@ function assertCanSign({ noSigningKey }: Pick<DispatchOptions, 'noSigningKey'>, 
 }
 
 export function notStartedError({ name }: Command): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'slack-unreachable',
     activity: `running /${name}`,
     problem: 'Chatelaine couldn’t respond to Slack in time',
-    state: 'Nothing was changed.',
     next: 'Try again.',
   });
 }
@@ -390,11 +395,10 @@ export function requestIdOf(deliveryId: string): string {
 function assertHumanIfRequired({ command, rawArgs, actor }: DispatchRequest): void {
   if (isDryRun(rawArgs) || !isFromTerminal({ actor }, 'agent') || command.needsPerson?.(rawArgs) !== true)
     return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'not-permitted',
     activity: `running /${command.name}`,
     problem: 'agents aren’t allowed to run this command',
-    state: 'Nothing was changed.',
     next: say`Ask the user to run ${suggest(typedCommand(command, rawArgs))} in Slack. They can also run it in a terminal with the chatelaine CLI.`,
   });
 }
@@ -402,11 +406,10 @@ function assertHumanIfRequired({ command, rawArgs, actor }: DispatchRequest): vo
 function argsOf(command: Command, { rawArgs }: DispatchRequest): unknown {
   const { args, problems, missing } = checkArguments(command, rawArgs);
   if (args !== undefined) return args;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: `reading the arguments of /${command.name}`,
     problem: describeProblems(problems, missing),
-    state: 'Nothing was changed.',
     next: say`For usage, run ${suggest(helpCommand(command))}.`,
   });
 }

@@ -2,7 +2,7 @@
 
 import type { Card } from '../../core/cards/card.ts';
 import { closestMatch } from '../../core/closest-match.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { errorBeforeChange } from '../../core/errors.ts';
 import { quote } from '../../core/sanitize.ts';
 import { currentCommandName } from '../dispatcher/arguments/old-spellings.ts';
 import { commandNamed, parseCommand } from '../dispatcher/arguments/parse.ts';
@@ -84,11 +84,10 @@ export function answerWithoutConfiguration(
 }
 
 function notConnected(): never {
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'no-such-secret',
     activity: 'looking up a secret',
     problem: 'no configuration is loaded',
-    state: 'Nothing was changed.',
     next: 'Pass a configuration with --config.',
   });
 }

@@ -8,7 +8,7 @@ import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import type { Clock } from '../../core/clock.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn, isKnownError } from '../../core/errors.ts';
 import { type Closed, closeByPerson, closeSurvey } from '../../core/evidence.ts';
 import { utcDate } from '../../core/expiry-date.ts';
 import type { Actor, KeyName, VaultPath } from '../../core/names/names.ts';
@@ -322,9 +322,6 @@ export class LeakedPaths {
   }
 
   #readMetadata(path: VaultPath, call: Call): Promise<SecretMetadata | undefined> {
-    return this.#options.vault.metadata(path, call).catch((error: unknown) => {
-      if (!isKnownError(error, 'vault-missing')) throw error;
-      return undefined;
-    });
+    return this.#options.vault.metadata(path, call).catch(fallBackOn(['vault-missing'], undefined));
   }
 }

@@ -3,7 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { fallBackTo } from '../../core/async/interruption.ts';
 import { say, suggest } from '../../core/cards/message.ts';
-import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { ChatelaineError, errorBeforeChange, isKnownError } from '../../core/errors.ts';
 import type { Actor, KeyName, VaultPath } from '../../core/names/names.ts';
 import type { KeyTree, Vault } from '../../core/ports/vault.ts';
 import { listKeys } from '../../core/text.ts';
@@ -177,11 +177,10 @@ function listPaths(paths: readonly VaultPath[], mount: string): string {
 
 /** Asks the user to choose a path. */
 export function pathQuestion(secret: Secret, paths: readonly VaultPath[], problem: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'ambiguous-secret',
     activity: `looking for ${secret.name}`,
     problem,
-    state: 'Nothing was changed.',
     next: `Choose one with ${paths.map((path) => `\`--path ${path}\``).join(' or ')}.`,
     candidates: paths,
     argument: 'path',
@@ -194,11 +193,10 @@ function wrongPath(
   paths: readonly VaultPath[],
   mount: string,
 ): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: `looking for ${secret.name}`,
     problem: `${secret.name} gets this value from ${listPaths(paths, mount) || secret.where}, not from ${mount}/${chosen}`,
-    state: 'Nothing was changed.',
     next: say`To see which paths it reads, run ${suggest('secret get', { target: secret.name })}`,
   });
 }
@@ -212,11 +210,10 @@ function differentPaths(
   const described = names.map(
     (name, index) => `${name} (${listPaths(sources[index] ?? [], mount) || 'not found'})`,
   );
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'ambiguous-secret',
     activity: `looking for ${secret.name}`,
     problem: `these keys are in different paths: ${described.join(', ')}`,
-    state: 'Nothing was changed.',
     next: 'Run the command once for each path.',
   });
 }

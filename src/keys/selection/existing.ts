@@ -1,7 +1,7 @@
 /** Lists the keys of a KV path that may not exist yet. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn, isKnownError } from '../../core/errors.ts';
 import { type KeyName, VaultPath } from '../../core/names/names.ts';
 import type { KeyTree, Vault } from '../../core/ports/vault.ts';
 import { readKeyTree } from './nested.ts';
@@ -12,12 +12,7 @@ export async function existingKeyNames(
   path: VaultPath,
   call: Call,
 ): Promise<readonly KeyName[]> {
-  try {
-    return await vault.keys(path, call);
-  } catch (error) {
-    if (isKnownError(error, 'vault-missing', 'vault-deleted')) return [];
-    throw error;
-  }
+  return vault.keys(path, call).catch(fallBackOn(['vault-missing', 'vault-deleted'], []));
 }
 
 /** Like `existingKeyNames`, including the keys inside objects. */

@@ -6,7 +6,7 @@
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import { say, suggest } from '../../core/cards/message.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { errorBeforeChange } from '../../core/errors.ts';
 import { formatObjectName, KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { SecretRead, SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { KeyPath, KeyTree, Tree, Vault } from '../../core/ports/vault.ts';
@@ -182,11 +182,10 @@ function selectsPartOf(tree: KeyTree, { how, property, selector }: SecretRead, n
 export function assertNoneHidesNested(tree: KeyTree, names: readonly KeyName[], activity: string): void {
   const name = names.find((each) => isNestedKey(tree, each));
   if (name === undefined) return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity,
     problem: `a new key can’t be named \`${name}\`, because the secret already has a nested object named \`${name.split('.')[0]}\``,
-    state: 'Nothing was changed.',
     next: say`Choose another name for the new key. To change a nested key, use ${suggest('secret rotate')} or ${suggest('secret set')}.`,
     argument: 'properties',
   });

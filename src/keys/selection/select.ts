@@ -3,7 +3,7 @@
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { commandExample, joinMessages, Message, say, suggest } from '../../core/cards/message.ts';
 import { closestMatch } from '../../core/closest-match.ts';
-import { ChatelaineError, type ErrorDetails } from '../../core/errors.ts';
+import { type ErrorDetails, errorBeforeChange } from '../../core/errors.ts';
 import { type Actor, KeyName, type VaultPath } from '../../core/names/names.ts';
 import { describeExposure } from '../../core/pasted-keys.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
@@ -97,11 +97,10 @@ export function chooseKeys(choice: KeySelection): readonly KeyName[] {
     unknown.length > 0
       ? explainUnknownKeys(secret.target, choice.mount, unknown, unknownKeys(choice, unknown, all))
       : noneNamed(choice, offered);
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'no-such-property',
     activity: `${actionWording[action].activity} ${secret.name}`,
     problem,
-    state: 'Nothing was changed.',
     next,
     candidates: keys.length === 0 ? offered : all,
     argument: 'properties',

@@ -1,7 +1,7 @@
 /** Generates a random value from a recipe. */
 
 import { z } from 'zod';
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { type Random, SecretValue } from '../../core/secret-value.ts';
 
 export interface Recipe {
@@ -132,11 +132,10 @@ export function createRecipe(options: { kind?: ValueKind; length?: number; alpha
 }
 
 export function badOption(argument: string, problem: string, next: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: 'choosing what to generate',
     problem,
-    state: 'Nothing was changed.',
     next,
     argument,
   });

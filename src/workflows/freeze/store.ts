@@ -3,7 +3,7 @@
 import { type Call, within } from '../../core/async/call.ts';
 import { say, suggest } from '../../core/cards/message.ts';
 import type { Clock } from '../../core/clock.ts';
-import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { ChatelaineError, errorBeforeChange, isKnownError } from '../../core/errors.ts';
 import type { Actor } from '../../core/names/names.ts';
 import { FreezeScope } from '../../engine/permissions/freeze-scope.ts';
 import type { ReadRecord, RecordStore, Records } from '../../engine/records/records.ts';
@@ -152,11 +152,10 @@ export class Freezes {
       this.#last = { startedAt: this.#clock.monotonic(), answer: Promise.resolve(state) };
       return answer;
     }
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'kubernetes-conflict',
       activity,
       problem: `all ${maxTries} attempts conflicted with other requests that were changing the freezes`,
-      state: 'Nothing was changed.',
       next: say`Run ${suggest('vault status')} to see the current freezes, then try again.`,
     });
   }

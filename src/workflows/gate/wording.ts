@@ -2,7 +2,7 @@
 
 import type { Text } from '../../core/cards/card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { collectNotes, describeRequestNote, type StoredNote } from '../../core/request-notes.ts';
 import type { ChangeRoute, GatedChange } from '../../engine/gate.ts';
 import type { GuardFinding } from './guard.ts';
@@ -88,11 +88,10 @@ export function confirmationError(found: Found): ChatelaineError {
     code === 'generated-over-running'
       ? suggest('secret new', { target, copy: true })
       : suggest('secret status', { target });
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'not-rotatable',
     activity: `generating a value for ${target}`,
     problem: problemOf(found),
-    state: 'Nothing was changed.',
     next: say`To see how to copy the values into Vault, run ${copy}. If nothing needs them, run this command again with \`--confirm\`.`,
   });
 }

@@ -1,6 +1,6 @@
 /** Reads the name of the secret that a pull request is for. */
 
-import { ChatelaineError } from '../../core/errors.ts';
+import { errorBeforeChange } from '../../core/errors.ts';
 import { locateName, nameInView, noFocus } from '../../core/names/locate.ts';
 import { Namespace, type PlainObjectName, ResourceName } from '../../core/names/names.ts';
 import type { ViewName } from '../../core/ports/fleet.ts';
@@ -16,11 +16,10 @@ export function parseTarget(text: string, view?: ViewName): PlainObjectName {
   if (rest.length === 0 && parsed.namespace.success && parsed.name.success) {
     return { namespace: parsed.namespace.data, name: parsed.name.data };
   }
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: 'planning a new secret',
     problem: 'a new secret needs a namespace and a name',
-    state: 'Nothing was changed.',
     next: 'Use a name such as `media/jellyseerr`, with only lowercase letters, digits and hyphens.',
   });
 }

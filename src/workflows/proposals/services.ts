@@ -1,7 +1,7 @@
 /** The services that proposals need, which exist only if Git is configured. */
 
 import { say, suggest } from '../../core/cards/message.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import type { PlainObjectName, VaultPath } from '../../core/names/names.ts';
 import type { Encrypter } from '../../core/ports/encrypter.ts';
 import type { ViewName, Viewpoint } from '../../core/ports/fleet.ts';
@@ -65,11 +65,10 @@ export function requireProposalServices(gitops: ProposalServices | undefined): P
 }
 
 function gitNotConfigured(): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'config-invalid',
     activity: 'proposing a change in Git',
     problem: 'the configuration has no git section',
-    state: 'Nothing was changed.',
     next: say`To set up pull requests, run \`chatelaine init\` again in your repository, and deploy its changes. Then check them with ${suggest('vault doctor')}.`,
   });
 }

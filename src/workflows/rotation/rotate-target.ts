@@ -9,7 +9,7 @@ import {
 } from '../../changes/delivery/plan/choices.ts';
 import type { BotCommand } from '../../core/cards/bot-command.ts';
 import type { CommandReply } from '../../core/cards/card.ts';
-import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { Certificate } from '../../core/ports/certificates.ts';
 import type { Stage } from '../../core/ports/fleet.ts';
@@ -133,21 +133,19 @@ function rotateStages(
  * to keep.
  */
 function beforeNeedsBatch(target: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: `rotating ${target}`,
     problem: '`--before` only applies to a bulk rotation',
-    state: 'Nothing was changed.',
     next: 'Remove `--before` to rotate this secret now, or specify a pattern such as `media/*`.',
   });
 }
 
 function rollbackNeedsWorker(target: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: `rotating ${target}`,
     problem: '`--rollback` requires the worker, which isn’t enabled',
-    state: 'Nothing was changed.',
     next: 'Remove `--rollback`, or set `worker.enabled` in the chart.',
   });
 }
@@ -199,14 +197,13 @@ async function rotateOne(context: RotateContext, args: SingleArguments): Promise
 }
 
 function invalidBatchArguments(target: string, unusable: readonly string[]): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: `rotating ${target}`,
     problem:
       unusable.length === 0
         ? 'the argument is not a valid pattern or list of secrets'
         : `you can’t specify ${unusable.map((each) => `\`${each}\``).join(', ')} in a bulk rotation`,
-    state: 'Nothing was changed.',
     next: 'To rotate several secrets, specify a pattern such as `media/*`, or a list such as `media/sonarr,media/radarr`. Don’t specify keys or a format, because each value keeps its current format.',
   });
 }

@@ -2,7 +2,7 @@
 
 import type { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
-import { isKnownError } from '../../../core/errors.ts';
+import { fallBackOn, isKnownError } from '../../../core/errors.ts';
 import { BranchName, isSameLogin, RepoPath } from '../../../core/names/git.ts';
 import { CommitId } from '../../../core/names/names.ts';
 import type { GitHost, NewProposal, Proposal, Review, Tristate } from '../../../core/ports/git-host.ts';
@@ -135,9 +135,9 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
         activity: `requesting a review of pull request ${number}`,
         permission: writePullRequests,
       };
-      await host.send(request, call).catch((error: unknown) => {
-        if (!isKnownError(error, 'forge-denied', 'forge-missing', 'forge-unexpected')) throw error;
-      });
+      await host
+        .send(request, call)
+        .catch(fallBackOn(['forge-denied', 'forge-missing', 'forge-unexpected'], undefined));
     }
   };
 

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
 import type { Text } from '../../../core/cards/card.ts';
 import { shell } from '../../../core/cards/shell-command.ts';
-import { isKnownError } from '../../../core/errors.ts';
+import { fallBackOn, isKnownError } from '../../../core/errors.ts';
 import { type Finding, findingsFor } from '../../../core/ports/doctor.ts';
 import type { RepositoryInfo } from '../../../core/ports/git-host.ts';
 import type { Connection } from './dialect.ts';
@@ -102,10 +102,9 @@ async function readHooks(
   call: Call,
 ): Promise<readonly Hook[] | undefined> {
   const request = { path: '/hooks', activity: 'listing the repository’s webhooks' };
-  return listPages(host, Hook, { request, size }, call).catch((error: unknown) => {
-    if (isKnownError(error, 'forge-denied', 'forge-missing')) return undefined;
-    throw error;
-  });
+  return listPages(host, Hook, { request, size }, call).catch(
+    fallBackOn(['forge-denied', 'forge-missing'], undefined),
+  );
 }
 
 function deliversTo(hook: Hook, path: string): boolean {

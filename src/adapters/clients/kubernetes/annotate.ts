@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import { type Annotation, type KubernetesApi, ownAnnotations, restartAnnotation } from './api.ts';
 import { unexpectedResponse } from './errors.ts';
 import { StringMap } from './fields.ts';
@@ -94,11 +94,10 @@ function stateOf({ what }: Pick<Annotation, 'what'>, { metadata, spec }: Annotat
 }
 
 function annotatedByOtherError({ activity }: Pick<Annotation, 'activity'>): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'kubernetes-conflict',
     activity,
     problem: 'someone else changed the object at the same time',
-    state: 'Nothing was changed.',
     next: say`Run ${suggest('secret status')} to check for another operation in progress.`,
   });
 }

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
-import { isKnownError } from '../../../core/errors.ts';
+import { fallBackOn } from '../../../core/errors.ts';
 import type { ApiRequest, Send } from './request.ts';
 import { describeResource, pathOf, type ResourceRef, resources } from './resources.ts';
 
@@ -209,10 +209,5 @@ export function discoveryRequest(path: string, activity: string): ApiRequest {
 
 /** Returns the response, or undefined if the object or its kind doesn't exist. */
 export async function undefinedIfMissing<T>(response: Promise<T>): Promise<T | undefined> {
-  try {
-    return await response;
-  } catch (error) {
-    if (isKnownError(error, 'kubernetes-missing')) return undefined;
-    throw error;
-  }
+  return response.catch(fallBackOn(['kubernetes-missing'], undefined));
 }

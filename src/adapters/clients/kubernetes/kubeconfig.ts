@@ -1,7 +1,7 @@
 /** Builds the client configuration for each way to reach the API server. */
 
 import { type Cluster, KubeConfig, type User } from '@kubernetes/client-node';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
 import { loadKubeconfigFiles } from './kubeconfig-files.ts';
 import { withExecInfo } from './kubeconfig-users.ts';
@@ -88,11 +88,10 @@ function invalid(
   problem: string,
   next = 'Fix the `kubernetes` section of the configuration.',
 ): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'config-invalid',
     activity: 'loading the Kubernetes connection settings',
     problem,
-    state: 'Nothing was changed.',
     next,
   });
 }

@@ -1,6 +1,6 @@
 /** Limits what the CLI does with a person's own Kubernetes credentials. */
 
-import { amendError, ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { amendError, ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import { resourceOf } from './errors.ts';
 import type { ApiRequest, Send } from './request.ts';
 import type { ResourceKind } from './resources.ts';
@@ -18,11 +18,10 @@ export function readOnlySend(send: Send, mayWrite?: () => boolean): Send {
     const { method, path, activity } = request;
     const isAllowed = method === 'GET' || (mayWrite !== undefined && isAllowedChange(request, mayWrite));
     if (!isAllowed || secretsPath.test(path))
-      throw new ChatelaineError({
+      throw errorBeforeChange({
         code: 'not-permitted',
         activity,
         problem: `without a configuration file, Chatelaine ${mayWrite ? 'only runs the syncs and restarts of a confirmed plan,' : 'changes nothing'} and reads no Secret`,
-        state: 'Nothing was changed.',
         next: 'To install the bot, run `chatelaine init`.',
       });
     return send(request, call).catch((error: unknown) => {

@@ -2,7 +2,12 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import type { Clock } from '../../../core/clock.ts';
-import { ChatelaineError, describeUnknown, isKnownError } from '../../../core/errors.ts';
+import {
+  type ChatelaineError,
+  describeUnknown,
+  errorBeforeChange,
+  isKnownError,
+} from '../../../core/errors.ts';
 import type { Log } from '../../../core/log.ts';
 import { headerSafe, quote } from '../../../core/sanitize.ts';
 import { exchange, type HttpResponse, type NoResponse, sendOnce } from '../http.ts';
@@ -128,11 +133,10 @@ export function loadCredentials(
 /** The plugin's own message is left out, because it may contain a token. */
 function pluginError(activity: string, plugin: string, error: unknown): ChatelaineError {
   const isMissing = systemCode(error) === 'ENOENT';
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'kubernetes-denied',
     activity,
     problem: `the kubeconfig’s credential plugin ${quote(plugin)} ${isMissing ? 'isn’t installed' : 'failed'}`,
-    state: 'Nothing was changed.',
     next: isMissing
       ? 'Install the plugin, or use a token. The bot’s image includes no plugins.'
       : 'Log in again, and test this kubeconfig with kubectl.',
@@ -140,11 +144,10 @@ function pluginError(activity: string, plugin: string, error: unknown): Chatelai
 }
 
 function credentialError(activity: string, error: unknown): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'kubernetes-denied',
     activity,
     problem: `the bot’s Kubernetes credentials can’t be read (${systemCode(error)})`,
-    state: 'Nothing was changed.',
     next: 'Check the token and CA files in the configuration.',
   });
 }

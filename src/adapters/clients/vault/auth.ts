@@ -1,7 +1,7 @@
 /** Calls Vault's auth endpoints to manage a token. */
 
 import { readFile } from 'node:fs/promises';
-import { ChatelaineError, type ErrorCode } from '../../../core/errors.ts';
+import { type ChatelaineError, type ErrorCode, errorBeforeChange } from '../../../core/errors.ts';
 import type { HttpResponse } from '../http.ts';
 import { isFromVault, parseResponse, type RequestInfo, responseError } from './errors.ts';
 import { apiPath, sendRequest, type VaultConnection } from './request.ts';
@@ -150,11 +150,10 @@ function authError(
   status?: number,
   code: ErrorCode = 'vault-login',
 ): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code,
     activity: 'logging in to Vault',
     problem,
-    state: 'Nothing was changed.',
     next,
     status,
   });

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
 import type { VaultProduct } from '../../../core/cards/shell-command.ts';
 import { type Clock, systemClock } from '../../../core/clock.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { errorBeforeChange } from '../../../core/errors.ts';
 import type { Log } from '../../../core/log.ts';
 import type { VaultMount } from '../../../core/names/names.ts';
 import type { DoctorCheck } from '../../../core/ports/doctor.ts';
@@ -241,11 +241,10 @@ function readCa(file: string, name: string | undefined): string {
   try {
     return readFileSync(file, 'utf8');
   } catch {
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'config-invalid',
       activity: 'connecting to Vault',
       problem: `${file} can’t be read`,
-      state: 'Nothing was changed.',
       next: `Check ${name === undefined ? 'vault.caFile' : `the caFile of Vault ${name}`} in the configuration.`,
     });
   }

@@ -1,7 +1,7 @@
 /** Finds two configured Vaults that are the same one, for example under different URLs. */
 
 import type { Clock } from '../../../core/clock.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { errorBeforeChange } from '../../../core/errors.ts';
 import { trimSlashes } from '../../../core/text.ts';
 
 export interface ConfiguredVault {
@@ -70,11 +70,10 @@ export class DuplicateVaults {
     signal.throwIfAborted();
     const same = earlier.find((each) => isSameEntry(own, each));
     if (same === undefined) return;
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'config-invalid',
       activity: `connecting to Vault ${name}`,
       problem: `the Vaults named “${name}” and “${same.name}” are the same server, so the bot ignores “${name}”`,
-      state: 'Nothing was changed.',
       next: `Remove “${name}” from \`vaults\`, and add its URL to the \`knownAs\` list of “${same.name}”. Then update any cluster that uses the “${name}” Vault to use “${same.name}”.`,
     });
   }

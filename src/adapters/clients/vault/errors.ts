@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { say, storedCommand, suggest, type Wording } from '../../../core/cards/message.ts';
-import { ChatelaineError, type ErrorCode } from '../../../core/errors.ts';
+import { ChatelaineError, type ErrorCode, errorBeforeChange } from '../../../core/errors.ts';
 import { undeleteCommand } from '../../../core/ports/vault.ts';
 import type { HttpResponse, NoResponse } from '../http.ts';
 import { DeletedVersion, ErrorBody } from './schemas.ts';
@@ -196,11 +196,10 @@ function unexpectedResponseError(
 
 /** The error for a path that has no versions. */
 export function missingError({ activity }: RequestInfo, where: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'vault-missing',
     activity,
     problem: `${where} doesn’t exist in Vault`,
-    state: 'Nothing was changed.',
     next: 'Check that the path in the ExternalSecret is correct, and that a value has been written to that path.',
     status: 404,
   });
@@ -212,11 +211,10 @@ export function deletedError(
   where: string,
   { version, destroyed }: { readonly version: number; readonly destroyed: boolean },
 ): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'vault-deleted',
     activity,
     problem: `the latest version of ${where} (v${version}) was ${destroyed ? 'destroyed' : 'deleted'}`,
-    state: 'Nothing was changed.',
     next: destroyed
       ? 'A destroyed version can’t be restored. Ask someone with write access to the path to write a new version. If a Secret still has the values, its status shows how to copy them back first.'
       : `Ask a Vault admin to write a new version, or to restore the deleted one with ${storedCommand(undeleteCommand(where, version))}.`,

@@ -3,7 +3,12 @@
 import { stat } from 'node:fs/promises';
 import { type Backoff, backoff } from '../../../core/async/backoff.ts';
 import { untilAborted } from '../../../core/async/promises.ts';
-import { ChatelaineError, describeUnknown, isKnownError } from '../../../core/errors.ts';
+import {
+  type ChatelaineError,
+  describeUnknown,
+  errorBeforeChange,
+  isKnownError,
+} from '../../../core/errors.ts';
 import type { Log } from '../../../core/log.ts';
 import type { VaultSession } from '../../../core/ports/vault.ts';
 import {
@@ -261,11 +266,10 @@ interface ActiveToken extends IssuedToken {
 }
 
 function stopping(): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'stopping',
     activity: 'sending a request to Vault',
     problem: 'this bot pod is shutting down',
-    state: 'Nothing was changed.',
     next: 'Try again in a moment.',
   });
 }

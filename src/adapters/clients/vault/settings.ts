@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
 import type { VaultProduct } from '../../../core/cards/shell-command.ts';
 import { type Clock, systemClock } from '../../../core/clock.ts';
-import { amendError, ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { amendError, type ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import type { VaultMount } from '../../../core/names/names.ts';
 import type { Vault } from '../../../core/ports/vault.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
@@ -111,21 +111,19 @@ export function openSettings({
 }
 
 function userDeniedError({ activity, capability, path }: RequestInfo): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'vault-denied',
     activity,
     problem: `your token has expired or doesn’t have permission to ${capability} ${path}`,
-    state: 'Nothing was changed.',
     next: 'Log in to Vault as an admin and run the command again. Your existing settings will be kept.',
   });
 }
 
 function notMountedError({ activity, path }: RequestInfo): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'vault-missing',
     activity,
     problem: 'nothing is mounted at that path',
-    state: 'Nothing was changed.',
     next: `Enable ${path.split('/')[1]} first, as shown in manifests/vault/setup.sh.`,
   });
 }

@@ -7,7 +7,7 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import { quoted } from '../../../core/cards/message.ts';
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import type { VaultPath } from '../../../core/names/names.ts';
 import type { SecretValues, StaticRole, Tree, WrittenVersion } from '../../../core/ports/vault.ts';
 import { SecretValue } from '../../../core/secret-value.ts';
@@ -71,11 +71,10 @@ async function throwIfChanged(
   const which =
     newest === undefined ? 'another version' : `v${newest.version} (${newest.createdTime.slice(0, 19)}Z)`;
   const who = newest?.createdBy === undefined ? 'someone else' : `the Vault user ${quoted(newest.createdBy)}`;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'vault-conflict',
     activity: info.activity,
     problem: `${who} wrote ${which} while this request was in progress`,
-    state: 'Nothing was changed.',
     next: 'Check what changed, then try again if you still need to.',
     status,
   });

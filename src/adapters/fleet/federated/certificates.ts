@@ -1,6 +1,6 @@
 /** Presents the certificates of several clusters through one port. */
 
-import { ChatelaineError } from '../../../core/errors.ts';
+import { errorBeforeChange } from '../../../core/errors.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import type { Certificate, Certificates } from '../../../core/ports/certificates.ts';
 import { unqualify } from '../member.ts';
@@ -56,11 +56,10 @@ export function federateCertificates(members: Members): Certificates {
 function onlyCertificate(found: readonly Certificate[]): Certificate | undefined {
   if (found.length < 2) return found[0];
   const candidates = found.map(formatObjectName);
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'ambiguous-secret',
     activity: 'looking for the certificate',
     problem: `${found.length} clusters have a certificate with that name: ${candidates.join(', ')}`,
-    state: 'Nothing was changed.',
     next: 'Choose one.',
     candidates,
     argument: 'target',

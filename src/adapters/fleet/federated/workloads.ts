@@ -2,7 +2,7 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import { attempt } from '../../../core/async/interruption.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { withoutCluster } from '../../../core/names/cluster-prefix.ts';
 import {
   type UnverifiableHolder,
@@ -100,11 +100,10 @@ export function federateWorkloads(members: Members): Workloads {
 }
 
 function notListed(problem: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'kubernetes-unreachable',
     activity: 'listing pods',
     problem,
-    state: 'Nothing was changed.',
     next: 'Try again when the cluster is available.',
   });
 }

@@ -1,7 +1,7 @@
 /** Chooses the version that `/secret undo` restores. */
 
 import { commandExample, say, storedCommand, suggest, type Wording } from '../../../core/cards/message.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../../core/names/names.ts';
 import type { IssuerEntry } from '../../../core/ports/issuers.ts';
 import { type SecretMetadata, undeleteCommand } from '../../../core/ports/vault.ts';
@@ -117,11 +117,10 @@ function historyAdvice(target: string): Wording {
 
 export function undoError(target: string, problem: string, next: Wording): ChatelaineError {
   const activity = `undoing the change to ${target}`;
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity,
     problem,
-    state: 'Nothing was changed.',
     next,
   });
 }

@@ -1,7 +1,7 @@
 /** Plans the revocation that a rotation had to leave open. */
 
 import { say, suggest } from '../../../core/cards/message.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import type { KeyName, VaultPath } from '../../../core/names/names.ts';
 import type { SecretMetadata } from '../../../core/ports/vault.ts';
 import { withClause } from '../../../core/reasons/reason.ts';
@@ -160,14 +160,13 @@ function unlessSwitched(
 }
 
 function nothingToRevoke(target: string, waiting: readonly KeyName[]): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: `revoking the old credential of ${target}`,
     problem:
       waiting.length === 0
         ? 'no replaced credential is waiting to be revoked at a configured issuer'
         : `of these keys, only ${waiting.join(' and ')} can be revoked`,
-    state: 'Nothing was changed.',
     next: say`If you revoked a value yourself, record that with ${suggest('secret revoked', { target })}. To see what is open, run ${suggest('secret status', { target })}.`,
   });
 }

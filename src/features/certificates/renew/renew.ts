@@ -3,7 +3,7 @@
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import type { CommandReply } from '../../../core/cards/card.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { errorBeforeChange } from '../../../core/errors.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import type { Certificate, RenewalTicket } from '../../../core/ports/certificates.ts';
 import type { ResultFacts } from '../../../core/result/schema.ts';
@@ -23,11 +23,10 @@ export async function renewCertificate(
 ): Promise<CommandReply> {
   const name = formatObjectName(certificate);
   if (notApplicable.length > 0) {
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'bad-argument',
       activity: `renewing certificate ${name}`,
       problem: `cert-manager generates this certificate, so you can’t specify ${notApplicable.map((each) => `\`${each}\``).join(' or ')}`,
-      state: 'Nothing was changed.',
       next: say`To renew the certificate, run ${suggest('secret rotate', { target: name })}`,
     });
   }

@@ -4,7 +4,7 @@ import { commandDeadline } from '../../../changes/entry/wait.ts';
 import { readPath } from '../../../changes/operations/version/plan.ts';
 import type { Action, CommandReply } from '../../../core/cards/card.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { locate } from '../../../core/names/locate.ts';
 import { formatObjectName, type VaultPath } from '../../../core/names/names.ts';
 import { describeRequestNote } from '../../../core/request-notes.ts';
@@ -171,11 +171,10 @@ async function planPathCopy(
   const possible = (await Promise.all(planned)).flat();
   const chosen = withoutRivals(former.path, possible);
   if (chosen.length > 0 || possible.length === 0) return chosen;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: `copying the values of ${offer.target}`,
     problem: 'several of its paths could take the same keys, and Chatelaine can’t tell which one should',
-    state: 'Nothing was changed.',
     next: 'Use the old path in the manifest, or copy the values by hand.',
   });
 }

@@ -7,7 +7,7 @@ import {
 } from '../../../changes/references/compare.ts';
 import { lackedBy } from '../../../changes/references/stuck.ts';
 import type { Call } from '../../../core/async/call.ts';
-import { isKnownError } from '../../../core/errors.ts';
+import { fallBackOn } from '../../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../../core/names/names.ts';
 import type { KeysAt, SecretRead, SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { KeyTree, Vault } from '../../../core/ports/vault.ts';
@@ -116,10 +116,7 @@ export async function hasEveryPath(ports: Ports, app: AppSecrets): Promise<boole
 }
 
 function readTree({ vault, call }: Ports, path: VaultPath): Promise<KeyTree | undefined> {
-  return readKeyTree(vault, path, call).catch((error: unknown) => {
-    if (!isKnownError(error, 'vault-missing')) throw error;
-    return undefined;
-  });
+  return readKeyTree(vault, path, call).catch(fallBackOn(['vault-missing'], undefined));
 }
 
 function takesAnyKey({ reads, templateKeys }: SyncedSecret, path: VaultPath): boolean {

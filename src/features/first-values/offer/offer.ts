@@ -7,7 +7,7 @@ import { findAnyDatabaseUsage } from '../../../changes/delivery/plan/database-us
 import type { Call } from '../../../core/async/call.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { closestMatch } from '../../../core/closest-match.ts';
-import { type ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { type ChatelaineError, fallBackOn } from '../../../core/errors.ts';
 import { formatObjectName, KeyName, VaultPath } from '../../../core/names/names.ts';
 import { listKeys } from '../../../core/text.ts';
 import type { View } from '../../../engine/operation.ts';
@@ -197,10 +197,9 @@ async function offerPath(
   const { vault, secretSync, call } = context;
   const target = formatObjectName(app[0]);
   const [metadata, usage] = await Promise.all([
-    vault.metadata(path, call).catch((error: unknown) => {
-      if (!isKnownError(error, 'vault-missing')) throw error;
-      return { ...noEntries, currentVersion: 0, versions: [] };
-    }),
+    vault
+      .metadata(path, call)
+      .catch(fallBackOn(['vault-missing'], { ...noEntries, currentVersion: 0, versions: [] })),
     findAnyDatabaseUsage(context, { readers: secretSync.readersOf(path), path, keys }, call),
   ]);
   assertNoRefusal([checkManager(`${vault.mount}/${path}`, metadata)], `providing the values of ${target}`);

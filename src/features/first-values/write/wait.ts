@@ -9,7 +9,7 @@ import { recordAuthor } from '../../../changes/write/record-version.ts';
 import { vaultLock } from '../../../changes/write/vault-lock.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { ChatelaineError, fallBackOn } from '../../../core/errors.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
 import type { MetadataPatch, Vault } from '../../../core/ports/vault.ts';
 import type { Lock, StepContext } from '../../../engine/operation.ts';
@@ -115,10 +115,7 @@ async function withoutWrittenKeys(
   const { path, isGeneratedLocally } = planned;
   const { currentVersion: version } = await context.vault
     .metadata(path, context.call)
-    .catch((error: unknown) => {
-      if (!isKnownError(error, 'vault-missing')) throw error;
-      return { currentVersion: 0 };
-    });
+    .catch(fallBackOn(['vault-missing'], { currentVersion: 0 }));
   const written = await keysInVault(context, path, namesOfKeys(planned.keys));
   // The bot knows nothing about a value that someone wrote in place of a generated one.
   const keys = planned.keys.map((key) =>

@@ -2,7 +2,7 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import { renderShellCommand, type VaultProduct } from '../../../core/cards/shell-command.ts';
-import { amendError, isKnownError } from '../../../core/errors.ts';
+import { amendError, fallBackOn, isKnownError } from '../../../core/errors.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import { authCommands, planKubernetesAuth } from './auth.ts';
 import { describeNamespace, describeOmissions, headersPath, requiredSettings } from './required-settings.ts';
@@ -218,10 +218,7 @@ async function reportDifferences(
   const kept = new Map<string, KeepReason>();
   for (const setting of all) {
     if (kept.has(setting.onlyFor ?? '')) continue;
-    const read = await settings.read(setting.path, call).catch((error: unknown) => {
-      if (isKnownError(error, 'vault-denied')) return 'denied' as const;
-      throw error;
-    });
+    const read = await settings.read(setting.path, call).catch(fallBackOn(['vault-denied'], 'denied'));
     const reason = reasonToKeep(target, setting, read);
     if (reason !== undefined) {
       kept.set(setting.path, reason);

@@ -5,7 +5,7 @@ import { writeCommand } from '../../../changes/entry/command.ts';
 import { assertCanAdd } from '../../../changes/operations/version/plan.ts';
 import { say, storedCommand, suggest, type Wording } from '../../../core/cards/message.ts';
 import { requiredCli, type ShellCommand } from '../../../core/cards/shell-command.ts';
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
 import {
   formatObjectName,
@@ -207,22 +207,20 @@ export function vaultPathOf(secret: SyncedSecret, configured: VaultPath, chosen?
   }
   const path = chosen ?? (paths.length === 1 ? only : configured);
   if (paths.includes(path)) return path;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'path-unclear',
     activity: `choosing a Vault path for ${formatObjectName(secret)}`,
     problem: `the ExternalSecret doesn’t use the Vault path ${path}. It only uses ${paths.join(', ')}`,
-    state: 'Nothing was changed.',
     next: `Specify one of those paths, such as \`--path ${only}\`.`,
     candidates: paths,
   });
 }
 
 function refused({ problem, next }: { readonly problem: string; readonly next: Wording }): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'manifest-refused',
     activity: 'adding to a secret',
     problem,
-    state: 'Nothing was changed.',
     next,
   });
 }
@@ -235,11 +233,10 @@ function assertNoneExists(
 ): void {
   const taken = keys.filter((each) => existing.includes(each));
   if (taken.length === 0) return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'manifest-exists',
     activity: `adding to ${target}`,
     problem: `the ${plural(taken.length, 'key', 'keys')} ${listInProse(taken)} already ${plural(taken.length, 'exists', 'exist')} in ${where}`,
-    state: 'Nothing was changed.',
     next: say`To change the value, run ${suggest('secret rotate', { target })} or ${suggest('secret set', { target })}. Otherwise, choose another name.`,
     argument: 'properties',
   });
@@ -263,11 +260,10 @@ export async function assertNotAwaitingValue(
 
 /** The error for a key that is already in Git, and only needs a person to enter its value. */
 export function valueMissing(target: string, names: readonly string[]): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: `planning a new key for ${target}`,
     problem: `a pull request that adds ${listInProse(names)} has already been merged. Only the ${plural(names.length, 'value is', 'values are')} still missing`,
-    state: 'Nothing was changed.',
     next: say`Enter ${plural(names.length, 'it', 'them')} with ${suggest('secret set', { target, properties: names })}`,
   });
 }

@@ -1,7 +1,7 @@
 /** Checks that something in the cluster can decrypt a new bootstrap secret. */
 
 import { commandExample } from '../../../core/cards/message.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { errorBeforeChange } from '../../../core/errors.ts';
 import { formatObjectName, type PlainObjectName } from '../../../core/names/names.ts';
 import type { ProposalContext } from '../../../workflows/proposals/services.ts';
 
@@ -16,11 +16,10 @@ export async function assertCanDecrypt(
 ): Promise<void> {
   const { deployers } = await deployer.deployments(call);
   if (deployers.join() !== 'Argo CD') return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'manifest-refused',
     activity: `planning the bootstrap secret ${formatObjectName(target)}`,
     problem: 'bootstrap secrets are stored in SOPS files, which Argo CD can’t decrypt without a plugin',
-    state: 'Nothing was changed.',
     next: `To store the value in Vault instead, run ${commandExample('secret new')} with \`--category infrastructure\`. If the Secret must exist before Vault is available, create it in the cluster yourself.`,
   });
 }

@@ -7,7 +7,7 @@ import {
   writtenOutcome,
 } from '../../../changes/write/entry-outcome.ts';
 import type { Card, CommandReply } from '../../../core/cards/card.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
 import { parseStored } from '../../../engine/records/unknown-fields.ts';
 import {
@@ -63,12 +63,11 @@ export async function askForValues(
 }
 
 function pageNotConfigured(): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: 'asking for the value of a new secret',
     problem:
       'values for an encrypted file must be entered on a one-time web page, but that page is not configured',
-    state: 'Nothing was changed.',
     next: 'Set `web.page` in the configuration.',
   });
 }

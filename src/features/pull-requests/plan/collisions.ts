@@ -12,7 +12,7 @@
 
 import { commandExample } from '../../../core/cards/message.ts';
 import { closestMatch } from '../../../core/closest-match.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { formatObjectName, type Namespace, type PlainObjectName } from '../../../core/names/names.ts';
 import { listInProse } from '../../../core/text.ts';
 import {
@@ -55,11 +55,10 @@ export async function assertNamespaceExists(
     permissions.allows(actor, 'propose', { namespace: each as Namespace }),
   );
   const similar = similarNames(namespace, visible);
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'manifest-refused',
     activity: 'planning a new secret',
     problem: `namespace ${namespace} doesn’t exist, so ${deployer.name} wouldn’t be able to apply the secret`,
-    state: 'Nothing was changed.',
     next: `${similar.length === 0 ? '' : `Did you mean ${similar.join(' or ')}? `}To use a new namespace, add it to Git first.`,
   });
 }
@@ -70,11 +69,10 @@ export async function assertNamespaceExists(
  */
 function talosSecretError({ namespace, name }: PlainObjectName): ChatelaineError {
   const file = `${namespace}/${name}.sops.yaml`;
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'manifest-refused',
     activity: 'planning a new secret',
     problem: 'Talos secrets are not Kubernetes Secrets, and must be generated with talhelper',
-    state: 'Nothing was changed.',
     next: `Create the file with \`talhelper gensecret | sops encrypt --filename-override ${file} /dev/stdin > ${file}\`. Once the file is in Git, you can use Chatelaine to request changes to it.`,
   });
 }
@@ -233,11 +231,10 @@ function alreadyExists(problem: string, { kind, target }: ManifestName): Chatela
     kind === 'Secret'
       ? 'Check the existing Secret'
       : `Inspect it with ${commandExample('secret status', { target: formatObjectName(target) })}`;
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'manifest-exists',
     activity: 'planning a new secret',
     problem,
-    state: 'Nothing was changed.',
     next: `${advice}, or choose another name.`,
   });
 }

@@ -1,6 +1,6 @@
 /** Plans a manual edit of an encrypted file. */
 
-import { ChatelaineError } from '../../../core/errors.ts';
+import { errorBeforeChange } from '../../../core/errors.ts';
 import type { KeyName } from '../../../core/names/names.ts';
 import type { PlannedObject, RepositorySnapshot } from '../../../repository/manifests.ts';
 import { parseTarget } from '../../../workflows/proposals/parse-target.ts';
@@ -65,11 +65,10 @@ async function assertEncrypted(
   const text = (await snapshot.repository.readFile(object.path)) ?? '';
   const problem = manifests.encryptionProblem(text, object);
   if (problem === undefined) return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'manifest-refused',
     activity: `checking ${object.path}`,
     problem: `can’t change ${object.path}, because ${problem}`,
-    state: 'Nothing was changed.',
     next: 'Edit the file in your own pull request.',
   });
 }

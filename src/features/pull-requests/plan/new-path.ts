@@ -1,6 +1,6 @@
 /** Chooses the Vault path for a new secret's values. */
 
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import { isWeak, type Score } from '../../../core/leave-one-out.ts';
 import { isInFocus, locate } from '../../../core/names/locate.ts';
 import type { PlainObjectName, VaultPath } from '../../../core/names/names.ts';
@@ -157,11 +157,10 @@ export function assertMayChoose(context: PathContext, target: PlainObjectName, p
     isChosen: true,
   });
   if (!isReadElsewhere(context, target, path)) return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: 'planning a new secret',
     problem: `an ExternalSecret in another namespace already reads ${path}`,
-    state: 'Nothing was changed.',
     next: 'Choose another path, or omit `--path`.',
   });
 }

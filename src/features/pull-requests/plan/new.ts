@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts';
 import { storedCommand } from '../../../core/cards/message.ts';
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import { formatObjectName, type PlainObjectName, VaultPath } from '../../../core/names/names.ts';
 import type { SecretValues } from '../../../core/ports/vault.ts';
 import { SecretValue } from '../../../core/secret-value.ts';
@@ -202,11 +202,10 @@ export async function assertPathIsFree(
     const destroy = permit
       ? `delete it permanently: ${storedCommand(destroyCommand(vault.mount, path, permit))}`
       : 'choose another name.';
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'manifest-exists',
       activity: 'planning a new secret',
       problem: `${where} already exists in Vault (version ${currentVersion}${isLive ? '' : ', deleted'})`,
-      state: 'Nothing was changed.',
       next: isLive
         ? `Choose another name, or update the existing secret.${view.focus === undefined ? '' : otherClusterAdvice}`
         : `Chatelaine can’t overwrite a deleted secret. Restore it, or ${destroy}`,
@@ -281,11 +280,10 @@ export async function planEncryptedFile(
 }
 
 function noSopsRules(): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'sops-no-rule',
     activity: 'planning an encrypted Secret',
     problem: `the repository has no ${rulesFile} at its root`,
-    state: 'Nothing was changed.',
     next: 'If you use SOPS, add that file with a creation rule for the cluster’s age recipient. Otherwise store the secret in Vault with --category infrastructure.',
   });
 }

@@ -3,7 +3,7 @@
 import { assertReaderEditable } from '../../../changes/checks/edit-checks.ts';
 import { findOtherHolders } from '../../../changes/delivery/other-holders.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { isInFocus, locate } from '../../../core/names/locate.ts';
 import {
   formatObjectName,
@@ -106,11 +106,10 @@ async function assertCanDelete(
 ): Promise<void> {
   if (path === undefined || (await isSearchable(repository))) return;
   const where = `${mount}/${path}`;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'manifest-refused',
     activity: 'planning a removal',
     problem: `the repository has more than ${maxFilesSearched} YAML files, so Chatelaine can’t verify that nothing else uses ${where}`,
-    state: 'Nothing was changed.',
     next: `Remove the manifest in your own pull request. Once nothing refers to ${where}, delete it in Vault yourself.`,
   });
 }
@@ -206,11 +205,10 @@ async function planFiles(
 }
 
 function refused(problem: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'manifest-refused',
     activity: 'planning a removal',
     problem,
-    state: 'Nothing was changed.',
     next: say`See ${suggest('secret remove', { help: true })} for what the command supports, or make the change in your own pull request.`,
   });
 }

@@ -2,7 +2,7 @@
 
 import pLimit from 'p-limit';
 import type { Call } from '../../../core/async/call.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { errorBeforeChange } from '../../../core/errors.ts';
 import { RepoPath } from '../../../core/names/git.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
 import { type CommitId, formatObjectName, type PlainObjectName } from '../../../core/names/names.ts';
@@ -29,11 +29,10 @@ export async function readBase(
   await assertNotProposed(context, gitops, formatFullName(gitops.view, target));
   const commit = await host.head(host.base, call);
   if (commit !== undefined) return { commit, snapshot: snapshotAt(host, deployer, commit, call) };
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'forge-missing',
     activity: `reading ${host.repository}`,
     problem: `the repository has no branch ${host.base}`,
-    state: 'Nothing was changed.',
     next: 'Check `git.base` in the configuration.',
   });
 }
@@ -66,11 +65,10 @@ export async function assertNotProposed(
     // The record lags behind the Git host, so check whether the pull request is still open.
     if (record.id === ownId || (await host.proposal(proposal.number, context.call)).state !== 'open')
       continue;
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'manifest-exists',
       activity: `planning a change to ${name}`,
       problem: `@${record.actor.name} has already requested a change to ${name} in pull request #${proposal.number}`,
-      state: 'Nothing was changed.',
       next: `See ${proposal.url}`,
     });
   }

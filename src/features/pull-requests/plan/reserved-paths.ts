@@ -1,7 +1,7 @@
 /** Finds the Vault paths that open proposals will write after their merge. Until then, Vault shows them as free. */
 
 import type { Call } from '../../../core/async/call.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { errorBeforeChange } from '../../../core/errors.ts';
 import { formatObjectName, type PlainObjectName, type VaultPath } from '../../../core/names/names.ts';
 import type { Note } from '../../../repository/notes.ts';
 import type { ProposalServices } from '../../../workflows/proposals/services.ts';
@@ -41,11 +41,10 @@ export async function assertNotReserved(
   call: Call,
 ): Promise<void> {
   if (path === gitops.pathFor(target) || !(await reservedPaths(gitops, target, call)).has(path)) return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'manifest-exists',
     activity: 'planning a new secret',
     problem: `the pull request for another secret already uses the Vault path ${path}`,
-    state: 'Nothing was changed.',
     next: 'Run the command again without `--path`, or choose another path.',
   });
 }

@@ -2,7 +2,7 @@
 
 import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts';
 import type { Card } from '../../../core/cards/card.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { type CommitId, formatObjectName, type VaultPath } from '../../../core/names/names.ts';
 import { listKeys, plural } from '../../../core/text.ts';
 import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
@@ -97,11 +97,10 @@ async function findWaiting(
 }
 
 function changedMeanwhile(activity: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'kubernetes-conflict',
     activity,
     problem: 'the request was updated at the same time',
-    state: 'Nothing was changed.',
     next: 'Try again.',
   });
 }

@@ -7,7 +7,7 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
-import { isKnownError, isTransient } from '../../../core/errors.ts';
+import { fallBackOn, isKnownError, isTransient } from '../../../core/errors.ts';
 import { BranchName, RepoPath } from '../../../core/names/git.ts';
 import { type CommitId, KeyName } from '../../../core/names/names.ts';
 import type { GitHost, Proposal } from '../../../core/ports/git-host.ts';
@@ -171,9 +171,9 @@ export async function discardRebase({ stored, gitHost, call }: PhaseContext): Pr
 
 /** Deletes one of the bot's branches. Ignores a refusal by the Git host, because a leftover branch is harmless. */
 export async function deleteOwnBranch(gitHost: GitHost, branch: BranchName, call: Call): Promise<void> {
-  await gitHost.deleteBranch(branch, call).catch((error: unknown) => {
-    if (!isKnownError(error, 'forge-denied', 'forge-archived', 'forge-conflict')) throw error;
-  });
+  await gitHost
+    .deleteBranch(branch, call)
+    .catch(fallBackOn(['forge-denied', 'forge-archived', 'forge-conflict'], undefined));
 }
 
 /** Returns the name of the replacement branch, by appending `-r2` to the original name, then `-r3`, and so on. */

@@ -1,7 +1,7 @@
 /** The operation that takes a Vault snapshot on request. */
 
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { errorBeforeChange } from '../../../core/errors.ts';
 import type { Snapshots } from '../../../core/ports/snapshots.ts';
 import { defineOperation, type StepContext } from '../../../engine/operation.ts';
 import { takeSnapshotCard } from './cards.ts';
@@ -40,11 +40,10 @@ async function createJob(context: StepContext<TakeSnapshotState>): Promise<void>
  */
 function requireSnapshots({ snapshots }: Pick<StepContext<TakeSnapshotState>, 'snapshots'>): Snapshots {
   if (snapshots !== undefined) return snapshots;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'config-invalid',
     activity: 'requesting a snapshot',
     problem: 'the configuration has no recovery section',
-    state: 'Nothing was changed.',
     next: 'Set snapshots.enabled in the chart values, or name your own CronJob in config.recovery.snapshots.',
   });
 }

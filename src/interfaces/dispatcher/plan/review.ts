@@ -4,7 +4,7 @@ import type { FileValue } from '../../../changes/entry/terminal.ts';
 import { type BotCommand, type CommandLine, commandFromLine } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, CommandReply } from '../../../core/cards/card.ts';
 import { mapBotCommands, mapTexts } from '../../../core/cards/commands.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import type { PlanStep } from '../../../core/plan.ts';
 import type { StoredNote } from '../../../core/request-notes.ts';
 import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
@@ -132,11 +132,10 @@ function answeredIn(context: CommandContext, { rawArgs }: Request): CommandConte
 }
 
 function answerInDryRun(): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'bad-argument',
     activity: 'planning a dry run',
     problem: 'a dry run can’t save an answer about a mounted file',
-    state: 'Nothing was changed.',
     next: 'Remove `--rereads` or `--no-rereads`, or save the answer in the secret’s policy first.',
   });
 }

@@ -4,7 +4,7 @@
  */
 
 import { closestMatch } from '../../../core/closest-match.ts';
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import { clusterOf, inCluster, withoutCluster } from '../../../core/names/cluster-prefix.ts';
 import { locateName, noFocus } from '../../../core/names/locate.ts';
 import { type Actor, type ClusterName, formatObjectName } from '../../../core/names/names.ts';
@@ -85,11 +85,10 @@ export function clusterNamedBy(
     clusters.length === 0
       ? 'No named clusters are configured.'
       : `Available clusters: ${clusters.join(', ')}.`;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: `looking for ${quote(target)}`,
     problem: `there is no cluster named ${quote(cluster)}`,
-    state: 'Nothing was changed.',
     next: likely === undefined ? known : `Did you mean ${likely}?`,
   });
 }
@@ -204,11 +203,10 @@ function assertNoneMissed(fleet: Fleet, lookups: readonly Lookup[], stages: read
 }
 
 function choose(target: string, problem: string, candidates: readonly string[]): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'ambiguous-secret',
     activity: `looking for ${quote(target)}`,
     problem,
-    state: 'Nothing was changed.',
     next: `Run the command again with the full name: ${candidates.slice(0, 5).join(' or ')}.`,
     candidates,
     argument: 'target',

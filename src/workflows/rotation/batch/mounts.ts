@@ -4,7 +4,7 @@
 
 import { uniqueHolders } from '../../../changes/delivery/other-holders.ts';
 import { type OtherHolder, unverifiableHolder } from '../../../changes/delivery/state.ts';
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import { isInFocus, locate } from '../../../core/names/locate.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import { clustersOfMount, mountOf, viewOfMount } from '../../../core/ports/fleet.ts';
@@ -47,11 +47,10 @@ export function mountsToSearch(
 function assertKnownCluster(clusters: readonly string[], scope: FreezeScope): void {
   const named = scopeParts(scope).cluster;
   if (named === undefined || clusters.some((cluster) => appliesInCluster(scope, cluster))) return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: `selecting the secrets in ${scope}`,
     problem: `no cluster matches ${named}`,
-    state: 'Nothing was changed.',
     next:
       clusters.length === 0
         ? 'The configuration lists no clusters.'

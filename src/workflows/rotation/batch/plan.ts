@@ -3,7 +3,7 @@
 import pLimit from 'p-limit';
 import { batchChoicesOf } from '../../../changes/delivery/plan/choices.ts';
 import { type OtherHolder, unverifiableHolder } from '../../../changes/delivery/state.ts';
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import { KeyName, namespaceOf } from '../../../core/names/names.ts';
 import { viewField } from '../../../core/ports/fleet.ts';
 import type { SecretMetadata } from '../../../core/ports/vault.ts';
@@ -260,11 +260,10 @@ async function planItems(
 }
 
 function scopeTooLarge(scope: string, problem: string): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'limit-reached',
     activity: `rotating ${scope}`,
     problem,
-    state: 'Nothing was changed.',
     next: 'Use a smaller scope, such as one namespace.',
   });
 }

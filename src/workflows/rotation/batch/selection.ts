@@ -1,7 +1,7 @@
 /** Finds the paths and roles that the scopes of a batch select. */
 
 import { say, suggest } from '../../../core/cards/message.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { formatPlainName, locate, noFocus } from '../../../core/names/locate.ts';
 import { type Actor, type ClusterName, formatObjectName, VaultPath } from '../../../core/names/names.ts';
 import type { SyncedSecret, UnsupportedRead } from '../../../core/ports/secret-sync.ts';
@@ -58,11 +58,10 @@ export function selectSecrets(context: RequestContext, scope: FreezeScope): read
 export function emptyScopeError(scope: FreezeScope): ChatelaineError {
   // Someone who reports a leak may type the value itself.
   const shown = isPasswordLike(scope) ? 'a word that looks like a password' : quoteIfWord(scope);
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'no-such-secret',
     activity: 'selecting the secrets',
     problem: `none of the secrets that you can access match ${shown}`,
-    state: 'Nothing was changed.',
     next: say`Specify a namespace, a secret, a Vault path or a pattern such as \`media/*\`. To see your secrets, run ${suggest('secret list')}.`,
   });
 }

@@ -4,7 +4,7 @@ import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
 import { withPlannedVersions } from '../../../changes/issuers/replaced.ts';
 import { plannedCredential } from '../../../changes/issuers/state.ts';
 import { planVersion } from '../../../changes/operations/version/plan.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { utcDate } from '../../../core/expiry-date.ts';
 import type { IssuerEntry } from '../../../core/ports/issuers.ts';
 import { singlePath } from '../../../engine/permissions/visible-secrets.ts';
@@ -64,11 +64,10 @@ export async function planCredentialRotation(
 }
 
 function keepsOneVersionError(target: string, { issuer }: IssuerEntry): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'not-rotatable',
     activity: `rotating ${target}`,
     problem: `Vault keeps only one version of this path, so the working password could be lost before ${issuer} has the new one`,
-    state: 'Nothing was changed.',
     next: 'Raise `max_versions` for the path, then try again.',
   });
 }
@@ -119,11 +118,10 @@ function assertOptionsApply(
     ...(location === undefined ? [] : ['location']),
   ];
   if (flags.length === 0) return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: `rotating ${secret.name}`,
     problem: `this credential is rotated at its issuer, ${issuer}, so you can’t specify ${flags.map((flag) => `\`--${flag}\``).join(', ')}`,
-    state: 'Nothing was changed.',
     next: 'Run the command again without it.',
   });
 }

@@ -10,7 +10,7 @@ import { visibilityFor } from '../../../changes/delivery/visible-state.ts';
 import type { VersionRequest } from '../../../changes/operations/version/plan.ts';
 import type { Visibility } from '../../../changes/verdict/inventory.ts';
 import { verdictOf } from '../../../changes/verdict/verdict.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { errorBeforeChange } from '../../../core/errors.ts';
 import type { KeyName, VaultPath } from '../../../core/names/names.ts';
 import type { PlanStep } from '../../../core/plan.ts';
 import type { StaticRole } from '../../../core/ports/vault.ts';
@@ -175,11 +175,10 @@ export function checkRoleOptions(
     ...(rollback === true ? ['rollback'] : []),
   ];
   if (unusable.length === 0) return;
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'bad-argument',
     activity: `rotating ${secret.name}`,
     problem: `Vault generates this password, so you can’t specify ${unusable.join(', ')}`,
-    state: 'Nothing was changed.',
     next: 'To change its format, set `password_policy` on the database connection in Vault.',
   });
 }

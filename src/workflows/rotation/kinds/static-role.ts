@@ -20,7 +20,7 @@ import { isRecoverable } from '../../../core/async/interruption.ts';
 import { poll } from '../../../core/async/poll.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import { namespaceOf, RoleName, VaultMount, VaultPath } from '../../../core/names/names.ts';
 import { type Effect, permitted } from '../../../core/permit.ts';
 import type { PlanStep } from '../../../core/plan.ts';
@@ -255,11 +255,10 @@ function chooseRole(request: RotationRequest): StaticRole {
   if (chosen !== undefined) return chosen;
   const names = staticRoles.map((role) => role.name);
   const commands = target.userPair === undefined ? names : ['--overlap'];
-  throw new ChatelaineError({
+  throw errorBeforeChange({
     code: 'ambiguous-secret',
     activity: `rotating ${name}`,
     problem: `this secret has ${names.length} Vault-managed database ${plural(names.length, 'password', 'passwords')} (${names.join(', ')})${paths.length === 0 ? '' : ' as well as other values'}`,
-    state: 'Nothing was changed.',
     next: say`Specify what to rotate. For example, to rotate a database password, run ${suggest('secret rotate', { target: name, ...(target.userPair === undefined ? { properties: names.slice(0, 1) } : { overlap: true }) })}.`,
     candidates: commands.map((each) => `${name} ${each}`),
   });

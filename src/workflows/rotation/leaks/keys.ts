@@ -2,7 +2,13 @@
 
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { closestMatch } from '../../../core/closest-match.ts';
-import { adviceOf, amendError, ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import {
+  adviceOf,
+  amendError,
+  type ChatelaineError,
+  errorBeforeChange,
+  isKnownError,
+} from '../../../core/errors.ts';
 import { KeyName, Namespace, type VaultPath } from '../../../core/names/names.ts';
 import { listKeys } from '../../../core/text.ts';
 import { isPasswordLike } from '../../../core/value-shapes.ts';
@@ -43,11 +49,10 @@ export async function separateKeys(
     first === undefined || unmatched.length === 0 ? [] : await findInScope(context, first, unmatched);
   const remaining = scopes.filter((word, index) => index === 0 || !found.some((key: string) => key === word));
   if (found.length > 0 && remaining.length > 1)
-    throw new ChatelaineError({
+    throw errorBeforeChange({
       code: 'bad-argument',
       activity: `selecting the secrets in ${first}`,
       problem: `it is unclear what has leaked, because ${listKeys(found)} is a key in ${first}, and ${listTyped(remaining.slice(1))} isn’t`,
-      state: 'Nothing was changed.',
       next: 'Check the spelling, and report each scope in a command of its own. To report the same key in several scopes, use --key.',
     });
   const all = [...new Set([...keys, ...found])];
@@ -193,11 +198,10 @@ export function assertKeysFound(selections: readonly KeySelection[], { scopes, k
 }
 
 function missingKeysError(scope: string, keys: readonly KeyName[], hint = ''): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'no-such-property',
     activity: `selecting the secrets in ${scope}`,
     problem: `Vault has no key named ${listTyped(keys)} for ${scope}`,
-    state: 'Nothing was changed.',
     next: `${hint}Use the key’s name in Vault, or leave out --key to report everything.`,
   });
 }

@@ -1,6 +1,7 @@
 /** Runs the informers that feed each integration's index. */
 
 import { waitUntil } from '../../core/async/poll.ts';
+import { untilAborted } from '../../core/async/promises.ts';
 import type { Clock } from '../../core/clock.ts';
 import { formatObjectName, Namespace, ResourceName } from '../../core/names/names.ts';
 import type { ClusterHealth } from '../../core/ports/cluster.ts';
@@ -185,19 +186,12 @@ export class ClusterCache {
     signal.throwIfAborted();
     this.#usability.assertUsable('loading the cluster state');
     if (this.health().ready) return;
-    await new Promise<void>((resolve, reject) => {
-      const end = (settle: () => void): void => {
-        this.#readyChecks.delete(check);
-        signal.removeEventListener('abort', stop);
-        settle();
-      };
-      const check = (): void => {
-        if (this.health().ready || this.#usability.problem !== undefined) end(resolve);
-      };
-      const stop = (): void => end(() => reject(signal.reason as Error));
-      this.#readyChecks.add(check);
-      signal.addEventListener('abort', stop, { once: true });
-    });
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const check = (): void => {
+      if (this.health().ready || this.#usability.problem !== undefined) resolve();
+    };
+    this.#readyChecks.add(check);
+    await untilAborted(promise, signal).finally(() => this.#readyChecks.delete(check));
     this.#usability.assertUsable('loading the cluster state');
   }
 

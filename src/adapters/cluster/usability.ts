@@ -1,6 +1,6 @@
 /** Disables a cluster that the bot must not use, such as a second entry for the same cluster. */
 
-import { ChatelaineError } from '../../core/errors.ts';
+import { errorBeforeChange } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
 
@@ -41,12 +41,7 @@ export class ClusterUsability {
   /** Throws cache-not-ready if the cluster is disabled. */
   assertUsable(activity: string): void {
     if (this.#problem === undefined) return;
-    throw new ChatelaineError({
-      code: 'cache-not-ready',
-      activity,
-      state: 'Nothing was changed.',
-      ...this.#problem,
-    });
+    throw errorBeforeChange({ code: 'cache-not-ready', activity, ...this.#problem });
   }
 
   /** Wraps `send` so that a disabled cluster gets no request. */

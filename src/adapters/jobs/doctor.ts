@@ -1,7 +1,7 @@
 /** The doctor check for an admission policy on Jobs. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import type { Text } from '../../core/cards/card.ts';
 import { isTransient } from '../../core/errors.ts';
 import { type Finding, findingsFor } from '../../core/ports/doctor.ts';
@@ -34,17 +34,16 @@ export async function checkJobPolicy(
 /** A policy that denies every Job looks enforced too. */
 async function checkCopyIsAllowed(context: JobContext, cronJob: CronJob, call: Call): Promise<Finding> {
   const { policy, purpose, title = purpose } = context;
-  try {
+  return attempt(call, async () => {
     await tryJobCopy(context, cronJob, call);
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
+    return findings.ok(
+      `the admission policy limits the bot to the ${title} Job`,
+      `${policy} allowed a dry run of that Job, and denied a different one`,
+    );
+  }).recover((error) => {
     const { problem, next } = error;
     return isTransient(error)
       ? findings.notRun(`whether the bot can start the ${title} Job`, problem, next)
       : findings.error(`the bot can’t start the ${title} Job`, `in a dry run, ${problem}`, next);
-  }
-  return findings.ok(
-    `the admission policy limits the bot to the ${title} Job`,
-    `${policy} allowed a dry run of that Job, and denied a different one`,
-  );
+  });
 }

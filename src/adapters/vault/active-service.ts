@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
-import { attempt } from '../../core/async/interruption.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
 import { Namespace } from '../../core/names/names.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
 import { pathOf } from '../clients/kubernetes/resources.ts';
@@ -27,13 +27,10 @@ export async function findActiveService(
   if (namespace === undefined) return undefined;
   const where = { kind: 'Namespace', name: namespace } as const;
   const path = `${pathOf(where)}/endpoints/${service}-active`;
-  return attempt(call, async () => {
-    const found = await send(
-      { method: 'GET', verb: 'get', where, path, activity: 'looking for the active Vault Service' },
-      call,
-    );
-    return WithReadyPod.safeParse(found).success
-      ? `http://${service}-active.${namespace}.svc${port}`
-      : undefined;
-  }).recover(() => undefined);
+  const activity = 'looking for the active Vault Service';
+  const request = { method: 'GET', verb: 'get', where, path, activity } as const;
+  const found = await send(request, call).catch(fallBackTo(undefined, call));
+  return WithReadyPod.safeParse(found).success
+    ? `http://${service}-active.${namespace}.svc${port}`
+    : undefined;
 }

@@ -2,7 +2,7 @@
 
 import pLimit from 'p-limit';
 import type { Call } from '../../../core/async/call.ts';
-import { isKnownError } from '../../../core/errors.ts';
+import { fallBackOn } from '../../../core/errors.ts';
 import type { VaultPath } from '../../../core/names/names.ts';
 import type { OutlineSource } from '../../../core/ports/secret-sync.ts';
 import type { KeyPath, KeyTree } from '../../../core/ports/vault.ts';
@@ -56,11 +56,9 @@ export class VaultOutline {
 
   async #once<T>(key: string, ifMissing: T, request: () => Promise<T>): Promise<T | undefined> {
     if (!this.#answers.has(key) && this.#answers.size < maxRequests) {
-      const answer = this.#limit(request).catch((error: unknown) => {
-        if (isKnownError(error, 'vault-missing', 'vault-deleted')) return ifMissing;
-        if (isKnownError(error, 'vault-denied')) return undefined;
-        throw error;
-      });
+      const answer = this.#limit(request)
+        .catch(fallBackOn(['vault-missing', 'vault-deleted'], ifMissing))
+        .catch(fallBackOn(['vault-denied'], undefined));
       this.#answers.set(key, answer);
     }
     return (await this.#answers.get(key)) as T | undefined;

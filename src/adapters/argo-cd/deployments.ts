@@ -24,8 +24,7 @@ import {
 } from '../deployers/matching.ts';
 import { destinationKey, localDestinations } from './destinations.ts';
 import { futureUnits, type LocalObjects } from './new-directories.ts';
-import type { Application } from './objects.ts';
-import type { ArgoObjects } from './status.ts';
+import type { Application, ArgoObjects } from './objects.ts';
 import { tracksBranch, unitsOf } from './units.ts';
 
 /**

@@ -1,14 +1,6 @@
 /** Works out which Applications deploy to this cluster. One Argo CD can manage many clusters. */
 
-import type { Application, ApplicationSet, Destination } from './objects.ts';
-
-/** An object that exists in this cluster, with the Application that its tracking annotation or label names. */
-export interface TrackedObject {
-  readonly kind: string;
-  readonly namespace: string;
-  readonly name: string;
-  readonly trackedBy?: string | undefined;
-}
+import type { Application, ArgoObjects, Destination, TrackedObject } from './objects.ts';
 
 /** Whether a destination is the built-in name or address of the cluster in which Argo CD runs. */
 export function isInCluster({ server, name }: Destination): boolean {
@@ -17,23 +9,14 @@ export function isInCluster({ server, name }: Destination): boolean {
     : /^https:\/\/kubernetes\.default(?:\.svc(?:\.cluster\.local)?)?(?::443)?\/?$/.test(server);
 }
 
-interface Evidence {
-  readonly applications: readonly Application[];
-  readonly sets: readonly ApplicationSet[];
-  readonly own?: TrackedObject | undefined;
-}
-
 /**
  * Returns a function that tells whether an Application's destination is this cluster. Besides its built-in name and
  * address, Argo CD may know this cluster under others. Those are defined in Secrets, which the bot can't read. So the
  * bot accepts another name or address only if an Application with that destination has deployed an object that exists
  * in this cluster.
  */
-export function localDestinations({
-  applications,
-  sets,
-  own,
-}: Evidence): (destination: Destination) => boolean {
+export function localDestinations(argo: ArgoObjects): (destination: Destination) => boolean {
+  const { applications, sets, own } = argo;
   const here: readonly TrackedObject[] = [
     ...applications.map((each) => ({ ...each, kind: 'Application' })),
     ...sets.map((each) => ({ ...each, kind: 'ApplicationSet' })),

@@ -150,6 +150,25 @@ export interface GitGenerator {
   readonly isCombined: boolean;
 }
 
+/** An object that exists in this cluster, with the Application that its tracking annotation or label names. */
+export interface TrackedObject {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly trackedBy?: string | undefined;
+}
+
+export interface ArgoObjects {
+  /** Includes the Applications that deploy to other clusters. */
+  readonly applications: readonly Application[];
+  readonly sets: readonly ApplicationSet[];
+  /**
+   * The bot's own Deployment. If an Application deployed it, that Application's destination shows under which name
+   * Argo CD knows this cluster.
+   */
+  readonly own?: TrackedObject | undefined;
+}
+
 const refreshAnnotations = { Application: ownAnnotations.refresh, ApplicationSet: ownAnnotations.refreshSet };
 
 /** Lists in a spec are cut to this length. */

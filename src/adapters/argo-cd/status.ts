@@ -6,25 +6,15 @@ import { isKnownError } from '../../core/errors.ts';
 import { type KubernetesApi, undefinedIfMissing } from '../clients/kubernetes/api.ts';
 import { listIfInstalled } from '../clients/kubernetes/list.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
-import { isInCluster, type TrackedObject } from './destinations.ts';
+import { isInCluster } from './destinations.ts';
 import {
   type Application,
-  type ApplicationSet,
+  type ArgoObjects,
   readApplication,
   readApplicationSet,
   readTrackedBy,
+  type TrackedObject,
 } from './objects.ts';
-
-export interface ArgoObjects {
-  /** Includes the Applications that deploy to other clusters. */
-  readonly applications: readonly Application[];
-  readonly sets: readonly ApplicationSet[];
-  /**
-   * The bot's own Deployment. If an Application deployed it, that Application's destination shows under which name
-   * Argo CD knows this cluster.
-   */
-  readonly own?: TrackedObject | undefined;
-}
 
 export interface ArgoReader {
   readonly send: Send;

@@ -295,20 +295,7 @@ function renamingOf(rewrite: readonly unknown[], conversionStrategy?: string): R
   return conversionStrategy === 'Unicode' ? { isUnicode: true } : undefined;
 }
 
-function valueTransformsOf(
-  spec: Manifest['spec'],
-): Pick<
-  SecretSummary,
-  | 'generated'
-  | 'decodedInTemplate'
-  | 'templateDecoding'
-  | 'renamedInTemplate'
-  | 'formatUses'
-  | 'templateTexts'
-  | 'templateSecrets'
-  | 'generatorSources'
-  | 'isTruncated'
-> {
+function valueTransformsOf(spec: Manifest['spec']): Partial<SecretSummary> {
   if (spec.dataFrom.length === 0 && spec.target.template === undefined) return {};
   const generated = generatedValuesOf(spec);
   const isRewritten = spec.dataFrom.some(({ rewrite }) => rewrite.length > 0);

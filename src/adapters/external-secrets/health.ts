@@ -1,7 +1,7 @@
 /** Decides from the caches whether External Secrets does its work. */
 
 import type { Clock } from '../../core/clock.ts';
-import type { Namespace, ObjectName, ResourceName } from '../../core/names/names.ts';
+import type { ObjectName, PlainObjectName } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import {
   type SyncHealth,
@@ -14,10 +14,8 @@ import type { SecretIndex } from './secret-index.ts';
 import { checkedMountOf } from './stores/stores.ts';
 
 /** A Deployment that runs a part of External Secrets. */
-export interface OperatorDeployment {
+export interface OperatorDeployment extends PlainObjectName {
   readonly part: 'controller' | 'webhook';
-  readonly namespace: Namespace;
-  readonly name: ResourceName;
   readonly desired: number;
   readonly available: number;
   readonly isDeleted?: true;

@@ -46,14 +46,12 @@ export interface Kustomization extends PlainObjectName {
   readonly inventory: readonly AppliedObject[];
 }
 
-export interface SourceName {
+export interface SourceName extends PlainObjectName {
   /**
    * GitRepository or OCIRepository. Other kinds (Bucket, ExternalArtifact) can be named in messages, but can't be
    * traced to Git.
    */
   readonly kind: string;
-  readonly namespace: Namespace;
-  readonly name: ResourceName;
 }
 
 /** A Flux source that tracks a Git repository. */

@@ -1,7 +1,7 @@
 /** Follows the Flux objects that substitute values from Secrets. */
 
 import { z } from 'zod';
-import { Namespace, type ObjectName, ResourceName } from '../../core/names/names.ts';
+import { Namespace, type ObjectName, type PlainObjectName, ResourceName } from '../../core/names/names.ts';
 import type { ReadyCondition } from '../../core/ports/secret-sync.ts';
 import type {
   ReconciledKind,
@@ -23,12 +23,10 @@ import { safeReadyCondition } from './explain-failure.ts';
 type FluxReference = SecretReference & { readonly secret: string };
 
 /** The cached part of a Kustomization or HelmRelease. */
-export interface FluxConsumer {
+export interface FluxConsumer extends PlainObjectName {
   readonly uid: string;
   readonly resourceVersion: string;
   readonly generation: number;
-  readonly namespace: Namespace;
-  readonly name: ResourceName;
   /** Its references to the Secrets in its namespace. */
   readonly references: readonly FluxReference[];
   /** The Secrets that a Kustomization applies, and probably fills by substitution. */

@@ -2,12 +2,9 @@
 
 import { z } from 'zod';
 
-interface FoundReference {
+interface FoundReference extends z.infer<typeof Selector> {
   /** The field that holds the reference, such as `secretRef`. */
   readonly field: string;
-  readonly name: string;
-  readonly namespace?: string | undefined;
-  readonly key?: string | undefined;
 }
 
 const Selector = z.object({ name: z.string(), namespace: z.string().optional(), key: z.string().optional() });

@@ -101,8 +101,4 @@ export function placeholdersIn({ path = '', bearer, headers, json, form }: Chang
 export type HttpRequestFields = z.infer<ReturnType<typeof httpRequestSchema>>;
 export type HttpAnswers = z.infer<ReturnType<typeof httpAnswersSchema>>;
 
-export interface HttpTest {
-  readonly request?: HttpRequestFields | undefined;
-  readonly accepted?: HttpAnswers | undefined;
-  readonly refused?: HttpAnswers | undefined;
-}
+export type HttpTest = Readonly<z.infer<z.ZodObject<ReturnType<typeof httpTestFields>>>>;

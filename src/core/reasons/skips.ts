@@ -47,14 +47,11 @@ export type SkipCause = ReasonIn<typeof causes>;
 
 const SkipCause = schemaOfReasons(causes);
 
+/** `refreshInterval` is set if External Secrets will sync by itself. */
+const Skip = z.object({ cause: SkipCause, refreshInterval: z.string().optional() });
+
 /** Returns the clause that follows "because". */
-export function describeSkipCause({
-  cause,
-  refreshInterval,
-}: {
-  readonly cause: SkipCause;
-  readonly refreshInterval?: string | undefined;
-}): string {
+export function describeSkipCause({ cause, refreshInterval }: z.infer<typeof Skip>): string {
   const refresh =
     refreshInterval === undefined
       ? ''
@@ -63,8 +60,7 @@ export function describeSkipCause({
 }
 
 export const skipReasons = {
-  /** `refreshInterval` is set if External Secrets will sync by itself. */
-  'sync-skipped': withParameters({ cause: SkipCause, refreshInterval: z.string().optional() }, (reason) => ({
+  'sync-skipped': withParameters(Skip.shape, (reason) => ({
     text: `no sync was requested because ${describeSkipCause(reason)}`,
     named: (names) => `Chatelaine didn’t sync ${names} because ${describeSkipCause(reason)}`,
   })),

@@ -17,7 +17,7 @@ import { listIfInstalled } from '../clients/kubernetes/list.ts';
 import { limitPlugins, showPluginOutput } from '../clients/kubernetes/personal-kubeconfig.ts';
 import { readOnlySend } from '../clients/kubernetes/read-only.ts';
 import { createSend, loadCredentials, type Send } from '../clients/kubernetes/request.ts';
-import { type ResourceRef, resources } from '../clients/kubernetes/resources.ts';
+import { type ResourceKind, type ResourceRef, resources } from '../clients/kubernetes/resources.ts';
 import { assertLoggedIn, reviewAccess } from '../clients/kubernetes/self-review.ts';
 import { ServerClock } from '../clients/kubernetes/server-clock.ts';
 import { proxyFromVariables } from '../clients/proxy-variables.ts';
@@ -102,12 +102,12 @@ export function openSurveyor(options: SurveyOptions): Surveyor {
       await logIn(call);
       const stores = await listStores(send, call);
       if (!needsReads(stores)) return stores;
-      const secrets = await listIfInstalled(send, 'ExternalSecret', (each) => readExternalSecret(each), call);
+      const secrets = await listIfInstalled(send, 'ExternalSecret', readExternalSecret, call);
       return stores.flatMap((store) => withReads(store, secrets ?? []));
     },
     async survey(call) {
       await logIn(call);
-      return survey({ api, send, server: connection.server }, call);
+      return survey(api, send, connection.server, call);
     },
     vaultPods: (address, call) => findVaultPods({ send, connection, clock }, address, call),
     activeService: (address, call) => findActiveService(send, address, call),
@@ -128,13 +128,7 @@ export function openSurveyor(options: SurveyOptions): Surveyor {
   };
 }
 
-interface SurveyClient {
-  readonly api: KubernetesApi;
-  readonly send: Send;
-  readonly server: string;
-}
-
-async function survey({ api, send, server }: SurveyClient, call: Call): Promise<ClusterSurvey> {
+async function survey(api: KubernetesApi, send: Send, server: string, call: Call): Promise<ClusterSurvey> {
   await assertLoggedIn(api, call);
   const unseen: string[] = [];
   const orUnseen = async <Found>(what: string, reading: Promise<Found>, fallback: Found): Promise<Found> => {
@@ -145,17 +139,11 @@ async function survey({ api, send, server }: SurveyClient, call: Call): Promise<
       return fallback;
     });
   };
-  const list = <Item>(
-    kind: Parameters<typeof listIfInstalled>[1],
-    read: (object: unknown) => Item | undefined,
-  ) => listIfInstalled(send, kind, read, call);
+  const list = <Item>(kind: ResourceKind, read: (object: unknown) => Item | undefined) =>
+    listIfInstalled(send, kind, read, call);
   const [namespaces, secrets, stores, issuers, cronJobs, admission] = await Promise.all([
     orUnseen('Namespaces', list('Namespace', nameOf), []),
-    orUnseen(
-      'ExternalSecrets',
-      list('ExternalSecret', (object) => readExternalSecret(object)),
-      [],
-    ),
+    orUnseen('ExternalSecrets', list('ExternalSecret', readExternalSecret), []),
     orUnseen('External Secrets stores', listStores(send, call), []),
     orUnseen('cert-manager ClusterIssuers', list('ClusterIssuer', nameOf), []),
     orUnseen('CronJobs', list('CronJob', readSnapshotJob), []),

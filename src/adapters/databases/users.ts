@@ -93,7 +93,7 @@ export async function findUsers(
             unchecked.push({ ...declaredBy, reason: { code: 'password-untraced', secret: declared.secret } });
           return [];
         }
-        return { ...describeUser(declaredBy, declared, { reader, content }), password, username };
+        return { ...describeUser(declaredBy, declared, reader, content), password, username };
       });
     }),
   );
@@ -117,21 +117,18 @@ export async function findUsers(
 /** The most users to return. In practice, fewer than this share one password. */
 const maxUsers = 20;
 
-interface SecretSource {
-  readonly reader: SyncedSecret;
-  readonly content: SecretContent;
-}
-
 function describeUser(
   { kind, namespace, name }: Pick<DeclaringObject, 'kind' | 'namespace' | 'name'>,
   declared: DeclaredUser,
-  made: SecretSource,
+  source: SyncedSecret,
+  content: SecretContent,
 ): Omit<DatabaseUser, 'password' | 'username'> {
   const { operator, server } = operators[kind];
-  const reader = { namespace: made.reader.namespace, name: made.reader.name };
+  const reader = { namespace: source.namespace, name: source.name };
   const { problem } = declared.progress;
   const described = { kind, namespace, name, user: declared.user, operator, server, reader, problem };
-  const updateBlocker = declared.updateBlocker ?? findUpdateBlocker(operators[kind], declared, made);
+  const updateBlocker =
+    declared.updateBlocker ?? findUpdateBlocker(operators[kind], declared, source, content);
   return updateBlocker === undefined
     ? described
     : { ...described, updateBlocker, isAdoptable: isPostgresKind(kind) };
@@ -140,7 +137,8 @@ function describeUser(
 function findUpdateBlocker(
   { operator, label }: DatabaseOperator,
   { user, keys }: DeclaredUser,
-  { reader, content }: SecretSource,
+  reader: SyncedSecret,
+  content: SecretContent,
 ): UpdateBlocker | undefined {
   const externalSecret = formatObjectName(reader);
   if (content.labels[label] === undefined) {

@@ -287,20 +287,14 @@ function constantsOf({ templateTexts }: SecretSummary): Pick<SyncedSecret, 'cons
 }
 
 function takeOverFields(
-  {
-    creationPolicy,
-    ready,
-    references,
-    referencesWithMetadata = references,
-    generated,
-    isTruncated,
-  }: SecretSummary,
+  summary: SecretSummary,
   reads: readonly SecretRead[],
 ): Pick<SyncedSecret, 'merges' | 'hasOtherSources'> {
+  const { references, referencesWithMetadata = references, generated, isTruncated } = summary;
   const hasOthers =
     referencesWithMetadata.length !== reads.length || (generated ?? isTruncated) !== undefined;
   return {
-    ...(['Merge', 'CreateOrMerge'].includes(creationPolicy) && { merges: true }),
-    ...(ready.status !== 'True' && hasOthers && { hasOtherSources: true }),
+    ...(['Merge', 'CreateOrMerge'].includes(summary.creationPolicy) && { merges: true }),
+    ...(summary.ready.status !== 'True' && hasOthers && { hasOtherSources: true }),
   };
 }

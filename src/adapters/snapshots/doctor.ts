@@ -17,27 +17,22 @@ export async function inspectSnapshots(
   fix: Text,
   call: Call,
 ): Promise<readonly Finding[]> {
-  return attempt(call, () => checkSnapshots(context, fix, call)).recover((error) => [
-    findings.fromError('unknown', error),
-  ]);
-}
-
-async function checkSnapshots(context: JobContext, fix: Text, call: Call): Promise<readonly Finding[]> {
-  const name = formatObjectName(context.cronJob);
-  const cronJob = await findCronJob(context, call);
-  if (cronJob === undefined) {
+  return attempt(call, async () => {
+    const cronJob = await findCronJob(context, call);
+    if (cronJob === undefined) {
+      return [
+        findings.error(
+          'snapshots are not set up',
+          `there is no CronJob ${formatObjectName(context.cronJob)}`,
+          'Set snapshots.enabled in the chart values, or set config.recovery.snapshots to an existing CronJob.',
+        ),
+      ];
+    }
     return [
-      findings.error(
-        'snapshots are not set up',
-        `there is no CronJob ${name}`,
-        'Set snapshots.enabled in the chart values, or set config.recovery.snapshots to an existing CronJob.',
-      ),
+      checkSuspended(context.cronJob, cronJob.spec.suspend ?? false),
+      await checkJobPolicy(context, cronJob, fix, call),
     ];
-  }
-  return [
-    checkSuspended(context.cronJob, cronJob.spec.suspend ?? false),
-    await checkJobPolicy(context, cronJob, fix, call),
-  ];
+  }).recover((error) => [findings.fromError('unknown', error)]);
 }
 
 function checkSuspended(cronJob: ObjectName, isSuspended: boolean): Finding {

@@ -32,7 +32,7 @@ const Variable = z
   })
   .transform((variable) => ({
     ...variable,
-    value: isReference(variable) ? variable.value : undefined,
+    value: isReference(variable.name, variable.value) ? variable.value : undefined,
     /** Whether its value has a `$(NAME)`, through which it may pass on another variable. */
     isExpanded: variable.value?.includes('$(') === true,
   }));
@@ -40,13 +40,7 @@ const Variable = z
 /** Marks a variable that names the file from which a program reads the value. */
 export const fileAffix = /^FILE__|_?_(?:FILE|PATH)$/;
 
-function isReference({
-  name,
-  value,
-}: {
-  readonly name: string;
-  readonly value?: string | undefined;
-}): boolean {
+function isReference(name: string, value: string | undefined): boolean {
   if (value === undefined || /^\$\([\w.-]{1,253}\)$/.test(value)) return true;
   return fileAffix.test(name) && /^\/[\w./-]{1,253}$/.test(value);
 }
@@ -158,19 +152,15 @@ function envReferences({ env, envFrom }: PodSpec['containers'][number]): readonl
 }
 
 /** Leaves out optional references, and volumes that no container mounts. The size of the manifest limits the result. */
-export function requiredSecretsOf({
-  containers,
-  initContainers,
-  volumes,
-}: PodSpec): readonly RequiredSecret[] {
-  const all = [...initContainers, ...containers];
+export function requiredSecretsOf(pod: PodSpec): readonly RequiredSecret[] {
+  const all = [...pod.initContainers, ...pod.containers];
   const mounted = new Set(all.flatMap(({ volumeMounts }) => volumeMounts.map(({ name }) => name)));
   const uses = [
     ...all.flatMap(({ env }) =>
       env.map(({ valueFrom: { secretKeyRef } }) => ({ ...secretKeyRef, items: [secretKeyRef] })),
     ),
     ...all.flatMap(({ envFrom }) => envFrom.map(({ secretRef }) => ({ ...secretRef, items: [] }))),
-    ...volumes.filter(({ name }) => mounted.has(name)).flatMap(secretSourcesOf),
+    ...pod.volumes.filter(({ name }) => mounted.has(name)).flatMap(secretSourcesOf),
   ].filter(({ name, optional: isOptional }) => name !== '' && isOptional !== true);
   return compactList(
     [...Map.groupBy(uses, ({ name }) => name)].map(([secret, group]) => {

@@ -124,16 +124,13 @@ export function findExcessPermissions(
   return rules.flatMap(({ verbs, apiGroups, resources }) =>
     apiGroups.flatMap((group) =>
       resources.flatMap((resource) =>
-        verbs.flatMap((verb) => {
-          const permission = { group, resource, verb };
-          if (isNeeded(declared, permission, botNamespace)) return [];
-          return [
-            {
-              permission: describe(permission),
-              harmful: declared.dangerous.some((danger) => overlaps(permission, danger)),
-            },
-          ];
-        }),
+        verbs
+          .map((verb) => ({ group, resource, verb }))
+          .filter((permission) => !isNeeded(declared, permission, botNamespace))
+          .map((permission) => ({
+            permission: describe(permission),
+            harmful: declared.dangerous.some((danger) => overlaps(permission, danger)),
+          })),
       ),
     ),
   );

@@ -18,20 +18,18 @@ export async function findStartupPasswords(
   const found = await Promise.all(
     change.readers.map((reader) => findStartupPasswordsOf(context, reader, change, call)),
   );
-  const mayBeReadOnce = found.flatMap((each) => each.mayBeReadOnce ?? []);
-  const unwatched = found.flatMap((each) => each.unwatched ?? []);
-  const mayBeUnwatched = found.flatMap((each) => each.mayBeUnwatched ?? []);
-  const inLikelyChart = found.flatMap((each) => each.inLikelyChart ?? []);
+  const all = (group: keyof PasswordsSetAtStart): readonly KeyName[] =>
+    found.flatMap((each) => each[group] ?? []);
   return {
-    setByApps: found.flatMap(({ setByApps }) => setByApps),
-    readByServers: found.flatMap(({ readByServers }) => readByServers),
-    needManualRestart: found.flatMap(({ needManualRestart }) => needManualRestart),
-    superuser: found.flatMap(({ superuser }) => superuser),
-    readOnce: found.flatMap(({ readOnce }) => readOnce),
-    ...(mayBeReadOnce.length > 0 && { mayBeReadOnce }),
-    ...(unwatched.length > 0 && { unwatched }),
-    ...(mayBeUnwatched.length > 0 && { mayBeUnwatched }),
-    ...(inLikelyChart.length > 0 && { inLikelyChart }),
+    setByApps: all('setByApps'),
+    readByServers: all('readByServers'),
+    needManualRestart: all('needManualRestart'),
+    superuser: all('superuser'),
+    readOnce: all('readOnce'),
+    ...(all('mayBeReadOnce').length > 0 && { mayBeReadOnce: all('mayBeReadOnce') }),
+    ...(all('unwatched').length > 0 && { unwatched: all('unwatched') }),
+    ...(all('mayBeUnwatched').length > 0 && { mayBeUnwatched: all('mayBeUnwatched') }),
+    ...(all('inLikelyChart').length > 0 && { inLikelyChart: all('inLikelyChart') }),
   };
 }
 

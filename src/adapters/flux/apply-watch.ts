@@ -206,13 +206,9 @@ export class ApplyWatch {
   async #requestReconcile(kind: FluxKind, { namespace, name }: ObjectName, mark: string): Promise<void> {
     const activity = `asking Flux to reconcile ${kind} ${namespace}/${name}`;
     const where = { kind, namespace, name };
-    await this.#options.admission.require(kind, activity, this.#call);
-    await annotateOnce(
-      this.#options.api,
-      { where, what: 'reconcile', mark, activity },
-      undefined,
-      this.#call,
-    );
+    const { api, admission } = this.#options;
+    await admission.require(kind, activity, this.#call);
+    await annotateOnce(api, { where, what: 'reconcile', mark, activity }, undefined, this.#call);
   }
 
   #read(kind: FluxKind, { namespace, name }: ObjectName): Promise<unknown> {

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
+import type { Text } from '../../core/cards/card.ts';
 import { shell } from '../../core/cards/shell-command.ts';
 import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
 import { resumeCommand } from '../../core/ports/cluster.ts';
@@ -10,6 +11,7 @@ import { ownAnnotations } from '../clients/kubernetes/api.ts';
 import { listOf } from '../clients/kubernetes/fields.ts';
 import { listAll } from '../clients/kubernetes/list.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
+import { isAppliedSecret } from '../deployers/matching.ts';
 import { findApplyingKustomization } from './deployments.ts';
 import type { Kustomization } from './objects.ts';
 import { type FluxObjects, type FluxReader, readFluxStatus } from './status.ts';
@@ -68,14 +70,15 @@ async function checkRevertedAnnotations(send: Send, call: Call): Promise<readonl
     return isContested === true ? `${metadata?.namespace}/${metadata?.name}` : undefined;
   };
   const { items } = await listAll(send, 'ExternalSecret', read, call);
-  if (items.length === 0) return [];
-  return [
-    findings.warning(
-      `Flux manages ${ownAnnotations.sync} on some ExternalSecrets, and reverts the bot’s changes to it`,
-      listSome(items),
-      `Remove the annotation ${ownAnnotations.sync} from those files in Git.`,
-    ),
-  ];
+  return warnAbout(
+    items,
+    `Flux manages ${ownAnnotations.sync} on some ExternalSecrets, and reverts the bot’s changes to it`,
+    `Remove the annotation ${ownAnnotations.sync} from those files in Git.`,
+  );
+}
+
+function warnAbout(names: readonly string[], what: string, fix: Text): readonly Finding[] {
+  return names.length === 0 ? [] : [findings.warning(what, listSome(names), fix)];
 }
 
 /** Flux installs the bot either as a Helm release or as plain manifests. */
@@ -96,10 +99,7 @@ function checkOwnKustomization(objects: FluxObjects, namespace: string | undefin
   }
   const subject = `Kustomization ${formatObjectName(own)}, which applies the bot`;
   const what = `${subject},`;
-  const source = objects.sources.find(
-    ({ namespace: sourceNamespace, name }) =>
-      sourceNamespace === own.source.namespace && name === own.source.name,
-  );
+  const source = objects.sources.find((each) => formatObjectName(each) === formatObjectName(own.source));
   const problems = [
     ...(own.suspended ? [suspendedFinding([{ ...own, kind: 'kustomization' }], `${what} is suspended`)] : []),
     ...(own.ready.status === 'True' ? [] : [notReadyFinding(`${what} is not Ready`, own)]),
@@ -130,38 +130,28 @@ function notReadyFinding(what: string, { ready, namespace, name }: FluxObject): 
 }
 
 function checkOthers({ kustomizations, sources }: FluxObjects): readonly Finding[] {
-  const namesOf = (chosen: readonly FluxObject[]): readonly string[] => chosen.map(formatObjectName);
   const [firstSuspended, ...otherSuspended] = [
     ...kustomizations.map((each) => ({ ...each, kind: 'kustomization' as const })),
     ...sources.map((each) => ({ ...each, kind: 'gitrepository' as const })),
   ].filter((each) => each.suspended);
   const failing = [...kustomizations, ...sources].filter(({ ready }) => ready.status === 'False');
   const unencrypted = kustomizations.filter(
-    ({ decryption, inventory }) =>
-      decryption === undefined && inventory.some(({ kind, group }) => kind === 'Secret' && group === ''),
+    ({ decryption, inventory }) => decryption === undefined && inventory.some(isAppliedSecret),
   );
   const found = [
     ...(firstSuspended === undefined
       ? []
       : [suspendedFinding([firstSuspended, ...otherSuspended], 'some Flux objects are suspended')]),
-    ...(failing.length === 0
-      ? []
-      : [
-          findings.warning(
-            'some Flux objects are failing, so merged changes may not be applied',
-            listSome(failing.map((each) => `${formatObjectName(each)} (${each.ready.reason})`)),
-            [listCommand],
-          ),
-        ]),
-    ...(unencrypted.length === 0
-      ? []
-      : [
-          findings.warning(
-            'some Kustomizations apply Secrets without decryption, so the values may be in Git in plaintext',
-            listSome(namesOf(unencrypted)),
-            'Encrypt those files with SOPS. In spec.decryption, set provider to sops and secretRef to the Secret with the age key.',
-          ),
-        ]),
+    ...warnAbout(
+      failing.map((each) => `${formatObjectName(each)} (${each.ready.reason})`),
+      'some Flux objects are failing, so merged changes may not be applied',
+      [listCommand],
+    ),
+    ...warnAbout(
+      unencrypted.map(formatObjectName),
+      'some Kustomizations apply Secrets without decryption, so the values may be in Git in plaintext',
+      'Encrypt those files with SOPS. In spec.decryption, set provider to sops and secretRef to the Secret with the age key.',
+    ),
   ];
   if (found.length > 0) return found;
   if (!kustomizations.some(({ ready, applied }) => ready.status === 'True' || applied !== undefined))

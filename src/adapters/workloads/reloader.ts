@@ -35,21 +35,16 @@ const reloaderAnnotations = {
  * exclusions from the template, so those are ignored: if Reloader doesn't react, the bot restarts the workload.
  */
 export function reloaderSettings(own: Annotations, template: Annotations): ReloaderSettings | undefined {
+  const { auto, secretAuto, search, list, exclude } = reloaderAnnotations;
   const annotations = [own, template].find((each) =>
-    [
-      reloaderAnnotations.auto,
-      reloaderAnnotations.secretAuto,
-      reloaderAnnotations.search,
-      reloaderAnnotations.list,
-    ].some((name) => each?.[name] !== undefined),
+    [auto, secretAuto, search, list].some((name) => each?.[name] !== undefined),
   );
   if (annotations === undefined) return undefined;
   return {
-    auto:
-      isTrue(annotations[reloaderAnnotations.auto]) || isTrue(annotations[reloaderAnnotations.secretAuto]),
-    search: annotations[reloaderAnnotations.search] === 'true',
-    listed: splitList(annotations[reloaderAnnotations.list]),
-    excluded: splitList(own?.[reloaderAnnotations.exclude]),
+    auto: isTrue(annotations[auto]) || isTrue(annotations[secretAuto]),
+    search: annotations[search] === 'true',
+    listed: splitList(annotations[list]),
+    excluded: splitList(own?.[exclude]),
   };
 }
 

@@ -349,11 +349,7 @@ const daemonSetRevision = 'deprecated.daemonset.template.generation';
 
 function rolloutStatus(kind: WorkloadKind, { metadata, spec, status }: Manifest): RolloutStatus {
   const { observedGeneration } = status;
-  const conditions = status.conditions.map(({ type, status: state, reason }) => ({
-    type,
-    status: state,
-    reason,
-  }));
+  const conditions = status.conditions.map(({ message: _message, ...condition }) => condition);
   const annotated = metadata.annotations?.[kind === 'DaemonSet' ? daemonSetRevision : deploymentRevision];
   const revision = status.updateRevision ?? (annotated && truncateText(annotated));
   const creationRefusal = creationRefusalOf(status.conditions);

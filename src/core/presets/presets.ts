@@ -85,28 +85,21 @@ function oidc(title: string, request: HttpRequestFields, rest: Partial<LoginPres
 
 const oauthBasic = { auth: 'oauth-basic', form: madeUpCode } as const;
 
-const clientCertificates =
-  'A server that demands a client certificate is reported as having an untrusted one.';
+const redis: LoginPreset = {
+  title: 'Redis password',
+  protocol: 'redis',
+  user: 'optional',
+  note: 'A server that demands a client certificate is reported as having an untrusted one.',
+  isTested: true,
+};
 
 const presets = {
   http: { title: 'Any HTTP login. `url` is the address to request.', user: 'optional', isTested: true },
   oidc: oidc('OIDC client secret. `url` is the token endpoint.', oauthBasic, { isTested: true }),
   postgresql: { title: 'PostgreSQL password', protocol: 'postgresql', isTested: true },
   mariadb: { title: 'MariaDB password', protocol: 'mariadb', isTested: true },
-  redis: {
-    title: 'Redis password',
-    protocol: 'redis',
-    user: 'optional',
-    note: clientCertificates,
-    isTested: true,
-  },
-  valkey: {
-    title: 'Valkey password',
-    protocol: 'redis',
-    user: 'optional',
-    note: clientCertificates,
-    isTested: true,
-  },
+  redis,
+  valkey: { ...redis, title: 'Valkey password' },
   s3: {
     title: 'S3 key. If the key can’t list buckets, end `url` with a bucket.',
     protocol: 's3',

@@ -235,25 +235,18 @@ function describeRestarts({ restartCount = 0 }: PodProblem): string {
 
 function describePodProblem(problem: PodProblem, yet = ''): string {
   const { cause, exitCode } = problem;
-  const [subject, restarts] = [nameContainer(problem), describeRestarts(problem)];
-  switch (cause) {
-    case 'crash':
-      return `${subject} crashed with exit code ${exitCode}${restarts}`;
-    case 'out-of-memory':
-      return `${subject} ran out of memory${restarts}`;
-    case 'config-error':
-      return `${subject} can’t start because ${describeConfigError(problem)}`;
-    case 'start-error':
-      return `${subject} can’t be started by the container runtime`;
-    case 'image-pull':
-      return `${subject} can’t pull its image`;
-    case 'unschedulable':
-      return `${subject} can’t be scheduled on any node${yet}`;
-    case 'evicted':
-      return `${subject} was evicted`;
-    case 'not-ready':
-      return `${subject} ${describeUnready(problem, yet)}`;
-  }
+  const restarts = describeRestarts(problem);
+  const predicates: Record<PodProblem['cause'], string> = {
+    crash: `crashed with exit code ${exitCode}${restarts}`,
+    'out-of-memory': `ran out of memory${restarts}`,
+    'config-error': `can’t start because ${describeConfigError(problem)}`,
+    'start-error': 'can’t be started by the container runtime',
+    'image-pull': 'can’t pull its image',
+    unschedulable: `can’t be scheduled on any node${yet}`,
+    evicted: 'was evicted',
+    'not-ready': describeUnready(problem, yet),
+  };
+  return `${nameContainer(problem)} ${predicates[cause]}`;
 }
 
 function describeConfigError({ lacks, excuse }: PodProblem): string {

@@ -17,23 +17,19 @@ export function unsyncableReason(summary: SecretSummary): Reason | undefined {
     return { code: 'owned-by-cluster-external-secret', owner: summary.owner };
   }
   // An ExternalSecret that has never synced is still synced once, whatever its refresh policy.
-  if (summary.syncedResourceVersion === undefined || summary.syncedResourceVersion === '') return undefined;
-  if (summary.refreshPolicy === 'CreatedOnce') {
-    return { code: 'created-once' };
-  }
-  if (summary.refreshPolicy === 'Periodic' && parseDuration(summary.refreshInterval) <= 0) {
-    return { code: 'no-refresh-interval', interval: summary.refreshInterval };
-  }
-  return undefined;
+  return summary.syncedResourceVersion ? findRefreshBlocker(summary) : undefined;
 }
 
 /** Why the Secret never changes again, whatever is written to Vault. */
 export function findUpdateBlocker(summary: SecretSummary): UpdateBlocker | undefined {
-  const { refreshPolicy, refreshInterval, immutable, creationPolicy } = summary;
-  if (creationPolicy === 'None') return { code: 'no-secret' };
+  if (summary.creationPolicy === 'None') return { code: 'no-secret' };
   // An ExternalSecret that has never synced is still synced once, whatever its refresh policy.
-  if (summary.syncedResourceVersion === undefined || summary.syncedResourceVersion === '') return undefined;
-  if (immutable) return { code: 'immutable' };
+  if (!summary.syncedResourceVersion) return undefined;
+  return summary.immutable ? { code: 'immutable' } : findRefreshBlocker(summary);
+}
+
+function findRefreshBlocker(summary: SecretSummary): Extract<UpdateBlocker, Reason> | undefined {
+  const { refreshPolicy, refreshInterval } = summary;
   if (refreshPolicy === 'CreatedOnce') return { code: 'created-once' };
   if (refreshPolicy === 'Periodic' && parseDuration(refreshInterval) <= 0)
     return { code: 'no-refresh-interval', interval: refreshInterval };

@@ -1,6 +1,6 @@
 /** Finds out whether a freeze covers a leaked value. */
 
-import { isRecoverable } from '../../../src/core/async/interruption.ts';
+import { attempt } from '../../../src/core/async/interruption.ts';
 import { formatObjectName, namespaceOf, type ObjectName } from '../../../src/core/names/names.ts';
 import { credentialsPath } from '../../../src/core/ports/vault.ts';
 import type { View } from '../../../src/engine/operation.ts';
@@ -49,10 +49,8 @@ export async function isPartlyFrozen(context: CommandContext, plan: BatchPlan): 
     }),
     ...plan.leakedObjects.flatMap(namesOfObject),
   ];
-  try {
-    return findBlockingFreeze(await freezes.readRecent(), touched, fleet.clusters) !== undefined;
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return false;
-  }
+  return attempt(
+    call,
+    async () => findBlockingFreeze(await freezes.readRecent(), touched, fleet.clusters) !== undefined,
+  ).recover(() => false);
 }

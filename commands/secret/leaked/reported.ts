@@ -2,7 +2,7 @@
 
 import { readMetadataIfAny } from '../../../src/changes/holders/read-path.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
-import { isKnownError } from '../../../src/core/errors.ts';
+import { fallBackOn } from '../../../src/core/errors.ts';
 import { closeByPerson } from '../../../src/core/evidence.ts';
 import { type KeyName, namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
 import type { PlanStep } from '../../../src/core/plan.ts';
@@ -186,9 +186,7 @@ async function findInPath(
         await leakedPathsOf(mount, records).tidy(
           [{ path, target, by: actor, withdrawn: report.keys }],
           mount,
-          (error) => {
-            if (!isKnownError(error, 'record-rejected')) throw error;
-          },
+          fallBackOn(['record-rejected'], undefined),
         );
       },
     },

@@ -10,6 +10,7 @@ import { daysSince } from '../../../src/core/time.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { externalSecretFacts } from '../../../src/interfaces/dispatcher/facts/queries.ts';
 import { fetchesKey, type KeyRow, workloadsOfKey } from '../../../src/keys/catalog/catalog.ts';
+import { readersBy } from '../../../src/keys/catalog/metadata-cache.ts';
 import { modeOf } from '../../../src/keys/metadata/rotation-policy.ts';
 import { distinctWorkloads, outdatedFacts } from '../../../src/workflows/todo/app-notes.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
@@ -137,16 +138,14 @@ function describeKey(context: CommandContext, row: KeyRow, now: number): ResultE
 
 /** An audit must show what it doesn't cover, so each path with unknown keys gets a row too. */
 function unlistedFacts({ context, secrets, coverage }: MountCatalog): readonly ResultEntry<'keys'>[] {
-  const all = secrets.flatMap((secret) =>
-    [...new Set(unlistedPaths(secret, coverage))].map((path) => ({ path, secret })),
-  );
-  return [...Map.groupBy(all, ({ path }) => path)].map(([path, readers]) => ({
+  const all = readersBy(secrets, (secret) => [...new Set(unlistedPaths(secret, coverage))]);
+  return [...all].map(([path, readers]) => ({
     ...placeOf(
       context,
       path,
-      readers[0]?.secret.staticRoles?.find((role) => credentialsPath(role) === path),
+      readers[0]?.staticRoles?.find((role) => credentialsPath(role) === path),
     ),
-    externalSecrets: readers.map(({ secret }) => formatObjectName(secret)),
+    externalSecrets: readers.map(formatObjectName),
     problem: coverage.unread.has(path) ? 'unreadable' : 'search',
   }));
 }
@@ -159,18 +158,13 @@ function unsupportedFacts({ context, secrets, catalog }: MountCatalog): readonly
     externalSecrets: readers.map(formatObjectName),
     problem: 'unsupported-name',
   });
-  const reads = secrets.flatMap((secret) =>
-    [...new Set(secret.unsupportedReads?.map(({ path }) => path))].map((path) => ({ path, secret })),
-  );
+  const reads = readersBy(secrets, (secret) => [
+    ...new Set(secret.unsupportedReads?.map(({ path }) => path)),
+  ]);
   return [
     ...catalog.paths.flatMap(({ path, readers, facts }) =>
       (facts.unsupportedKeys ?? []).map((key) => row(path, readers, key)),
     ),
-    ...[...Map.groupBy(reads, ({ path }) => path)].map(([path, same]) =>
-      row(
-        path,
-        same.map(({ secret }) => secret),
-      ),
-    ),
+    ...[...reads].map(([path, readers]) => row(path, readers)),
   ];
 }

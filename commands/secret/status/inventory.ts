@@ -26,7 +26,7 @@ import { predictVersionEffects } from '../../../src/changes/holders/version-effe
 import { isBehind, isOutdated } from '../../../src/changes/holders/workload-values.ts';
 import { withReading } from '../../../src/changes/reading/reading.ts';
 import type { Holder, HolderState, Inventory } from '../../../src/changes/verdict/inventory.ts';
-import { isRecoverable } from '../../../src/core/async/interruption.ts';
+import { attempt } from '../../../src/core/async/interruption.ts';
 import { formatPlainName } from '../../../src/core/names/locate.ts';
 import { formatObjectName, lowerCase } from '../../../src/core/names/names.ts';
 import { staleCacheLinesBesideHolders } from '../../../src/core/ports/cluster.ts';
@@ -247,7 +247,7 @@ async function databaseHolders(
   { path, isProven, isOnlyVersion }: NewestVersion,
 ): Promise<Inventory> {
   if (isProven || isOnlyVersion === true) return [];
-  try {
+  return attempt(context.call, async () => {
     const { users, unchecked } = await findDatabaseUsage(context, { readers, path }, context.call);
     const known = users.map(
       ({ namespace, server, user }): Holder => ({
@@ -259,15 +259,8 @@ async function databaseHolders(
       }),
     );
     return [...known, ...unchecked.map(otherHolder)];
-  } catch (error) {
-    if (!isRecoverable(error, context.call)) throw error;
-    return [
-      {
-        type: 'database-user',
-        name: 'Databases',
-        state: 'unverifiable',
-        reason: { code: 'request-failed', error: error.problem },
-      },
-    ];
-  }
+  }).recover(({ problem }): Inventory => {
+    const reason = { code: 'request-failed', error: problem } as const;
+    return [{ type: 'database-user', name: 'Databases', state: 'unverifiable', reason }];
+  });
 }

@@ -93,10 +93,7 @@ export const uses = defineCommand({
     return {
       card: usesCard(secret, usage),
       facts: () => ({
-        unchecked: [
-          ...uncheckedSources(context.cluster),
-          ...(vaultProblem === undefined ? [] : ['vault' as const]),
-        ],
+        unchecked: uncheckedSources(context.cluster, { vault: vaultProblem !== undefined }),
         paths: changes.map((each) => ({ mount, path: each.path, keys: each.keys })),
         ...usageFacts(secret, usage),
       }),

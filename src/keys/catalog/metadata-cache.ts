@@ -379,7 +379,7 @@ function readersByRole(secrets: readonly SyncedSecret[]): ReadonlyMap<string, re
   return readersBy(secrets, ({ staticRoles = [] }) => staticRoles.map(credentialsPath));
 }
 
-function readersBy<Path extends string>(
+export function readersBy<Path extends string>(
   secrets: readonly SyncedSecret[],
   pathsOfSecret: (secret: SyncedSecret) => readonly Path[],
 ): ReadonlyMap<Path, readonly SyncedSecret[]> {

@@ -3,7 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { fallBackTo } from '../../core/async/interruption.ts';
 import { say, suggest } from '../../core/cards/message.ts';
-import { ChatelaineError, errorBeforeChange, isKnownError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../core/errors.ts';
 import type { Actor, KeyName, VaultPath } from '../../core/names/names.ts';
 import type { KeyTree, Vault } from '../../core/ports/vault.ts';
 import { listKeys } from '../../core/text.ts';
@@ -230,14 +230,13 @@ function noSuchKey(
     secret.target.reads.flatMap(({ property }) => property ?? []).filter((key) => !keys.includes(key)),
   );
   const caution = isHidden ? `${adviceIfValue(actor)} ` : '';
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'no-such-property',
     activity: `looking for ${secret.name}`,
     ...explainUnknownKeys(secret.target, vault.mount, names, {
       problem: `this secret doesn’t read ${isHidden ? 'a key with that name' : listKeys(names)} from any of its paths (${secret.where})`,
       next: say`${meant === undefined ? caution : `Did you mean ${meant}? `}To list its keys, run ${suggest('secret get', { target: secret.name })}`,
     }),
-    state: 'Nothing was changed.',
     argument: 'properties',
   });
 }

@@ -1,7 +1,7 @@
 /** Lists the keys of a KV path that may not exist yet. */
 
 import type { Call } from '../../core/async/call.ts';
-import { fallBackOn, isKnownError } from '../../core/errors.ts';
+import { fallBackOn } from '../../core/errors.ts';
 import { type KeyName, VaultPath } from '../../core/names/names.ts';
 import type { KeyTree, Vault } from '../../core/ports/vault.ts';
 import { readKeyTree } from './nested.ts';
@@ -21,10 +21,7 @@ export async function existingKeys(
   path: VaultPath,
   call: Call,
 ): Promise<KeyTree> {
-  try {
-    return await readKeyTree(vault, path, call);
-  } catch (error) {
-    if (isKnownError(error, 'vault-missing', 'vault-deleted')) return new Map();
-    throw error;
-  }
+  return readKeyTree(vault, path, call).catch(
+    fallBackOn<KeyTree>(['vault-missing', 'vault-deleted'], new Map()),
+  );
 }

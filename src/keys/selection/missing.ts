@@ -1,7 +1,7 @@
 /** Finds the values that an ExternalSecret needs, but that Vault lacks. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn } from '../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
@@ -77,14 +77,9 @@ export async function findMissingKeys(
   vault: Pick<Vault, 'keys'>,
   call: Call,
 ): Promise<readonly KeyName[] | undefined> {
-  const existing = new Map<VaultPath, readonly KeyName[]>();
-  for (const path of pathsOf(secret)) {
-    try {
-      existing.set(path, await vault.keys(path, call));
-    } catch (error) {
-      if (!isKnownError(error, 'vault-missing')) throw error;
-    }
-  }
+  const existing = new Map<VaultPath, readonly KeyName[] | undefined>();
+  for (const path of pathsOf(secret))
+    existing.set(path, await vault.keys(path, call).catch(fallBackOn(['vault-missing'], undefined)));
   return listMissingKeys(secret, (path) => existing.get(path)) ?? (secret.hasUnknownInputs && []);
 }
 

@@ -142,17 +142,12 @@ const sortKeys: Readonly<Record<(typeof sortOrders)[number], (entry: Entry) => s
 };
 
 function problemsFirst(entries: readonly Entry[], withFailure: Listing['failing']): readonly Entry[] {
-  const {
-    notReady = [],
-    failing = [],
-    open = [],
-    rest = [],
-  } = Object.groupBy(entries, ({ name, secret, work }) => {
+  const groups = Map.groupBy(entries, ({ name, secret, work }) => {
     if (secret.ready.status !== 'True') return 'notReady';
     if (withFailure.has(name)) return 'failing';
     return work.length > 0 ? 'open' : 'rest';
   });
-  return [...notReady, ...failing, ...open, ...rest];
+  return (['notReady', 'failing', 'open', 'rest'] as const).flatMap((each) => groups.get(each) ?? []);
 }
 
 /** The overdue rotations of the shown secrets, the longest overdue first. */

@@ -205,32 +205,22 @@ function databaseLine({ server, user, operator, why }: DatabaseUserProgress): st
   return `The ${server} user ${user} logs in with this secret${why === undefined ? `. During a rotation, ${operator} would update the password in the database.` : `: ${why}`}`;
 }
 
+const startupSentences = {
+  setByApps: (key) =>
+    `When the app restarts, its init container would apply the new “${key}” value to PostgreSQL.`,
+  readByServers: (key) => `The database would load the new “${key}” value when it restarts.`,
+  needManualRestart: (key) =>
+    `You would need to restart the database yourself to load the new “${key}” value.`,
+  superuser: (key) =>
+    `The “${key}” key would not be rotated, because it is the PostgreSQL superuser password. Changing it in Vault wouldn’t change it in the database.`,
+  readOnce: (key) =>
+    `The “${key}” key would not be rotated, because the database only reads it during initial setup.`,
+  inLikelyChart: (key) => `The chart’s database probably only reads “${key}” during initial setup.`,
+} satisfies Record<string, (key: KeyName) => string>;
+
 export function startupLines({ atStart }: DatabaseUsage): readonly string[] {
-  const { setByApps, readByServers, needManualRestart, superuser, readOnce, inLikelyChart = [] } = atStart;
-  const say = (names: readonly KeyName[], sentence: (name: string) => string): readonly string[] =>
-    [...new Set(names)].map(sentence);
-  return [
-    ...say(
-      setByApps,
-      (key) => `When the app restarts, its init container would apply the new “${key}” value to PostgreSQL.`,
-    ),
-    ...say(readByServers, (key) => `The database would load the new “${key}” value when it restarts.`),
-    ...say(
-      needManualRestart,
-      (key) => `You would need to restart the database yourself to load the new “${key}” value.`,
-    ),
-    ...say(
-      superuser,
-      (key) =>
-        `The “${key}” key would not be rotated, because it is the PostgreSQL superuser password. Changing it in Vault wouldn’t change it in the database.`,
-    ),
-    ...say(
-      readOnce,
-      (key) =>
-        `The “${key}” key would not be rotated, because the database only reads it during initial setup.`,
-    ),
-    ...say(inLikelyChart, (key) => `The chart’s database probably only reads “${key}” during initial setup.`),
-  ];
+  const kinds = Object.keys(startupSentences) as (keyof typeof startupSentences)[];
+  return kinds.flatMap((kind) => [...new Set(atStart[kind])].map(startupSentences[kind]));
 }
 
 function consumerLine(consumer: ConsumerProgress): string {

@@ -2,20 +2,9 @@
 
 import { z } from 'zod';
 import { KeyName } from '../../core/names/names.ts';
-import type { KeyKind } from '../../core/products/product.ts';
 
 export interface KeyReason {
-  readonly kind:
-    | KeyKind
-    | KeyCaution['kind']
-    | 'issuer'
-    | 'database'
-    | 'recorded'
-    | 'structure'
-    | 'key-pair'
-    | 'unreadable'
-    | 'maybe-own'
-    | 'unknown';
+  readonly kind: keyof typeof sentences;
   /** The app or vendor that the value belongs to. */
   readonly app?: string | undefined;
 }
@@ -43,7 +32,7 @@ export const KeyCaution = z.strictObject({
 export type KeyCaution = z.infer<typeof KeyCaution>;
 
 /** Each is one sentence. */
-const sentences: Readonly<Record<KeyReason['kind'], (key: string, app: string | undefined) => string>> = {
+const sentences = {
   data: (key, app) =>
     `${key} looks like a key that protects stored data, so a new value could make ${app ?? 'the app'}’s data unreadable.`,
   issued: (key, app) =>
@@ -79,7 +68,7 @@ const sentences: Readonly<Record<KeyReason['kind'], (key: string, app: string | 
     `${key} may be a random value that only your workloads have, but its name doesn’t rule out a key file or another system.`,
   unknown: (key) =>
     `Chatelaine can’t tell what ${key} is, and a new value could break the app if another system or stored data depends on the old one.`,
-};
+} satisfies Record<string, (key: string, app: string | undefined) => string>;
 
 export function describeKeyReason({ key, kind, app }: KeyReason & { readonly key: string }): string {
   return sentences[kind](key, app);

@@ -77,7 +77,11 @@ const privatePrefix = {
   x25519: '302e020100300506032b656e04220420',
 };
 
-type HalvesGenerator = (recipe: KeyPairRecipe, random: Random) => Halves | Promise<Halves>;
+interface KeyPairFormat {
+  readonly generate: (recipe: KeyPairRecipe, random: Random) => Halves | Promise<Halves>;
+  /** The suffixes that are appended to the requested name. The private half comes first. */
+  readonly suffixes: readonly [string, string];
+}
 
 interface Halves {
   readonly secret: string;
@@ -88,14 +92,16 @@ interface Halves {
   readonly secretPart?: { readonly secret?: string; readonly other?: string };
 }
 
-const generators: Record<KeyPairKind, HalvesGenerator> = {
-  ssh: generateSsh,
-  age: generateAge,
-  wireguard: generateWireguard,
-  'rsa-3072': () => generateRsa(3072),
-  'rsa-4096': () => generateRsa(4096),
-  'ec-p256': generateEc,
-  htpasswd: generateHtpasswd,
+const formats: Record<KeyPairKind, KeyPairFormat> = {
+  // Flux reads a deploy key from `identity` and `identity.pub`.
+  ssh: { generate: generateSsh, suffixes: ['', '.pub'] },
+  // Flux treats every key with this suffix as an age identity.
+  age: { generate: generateAge, suffixes: ['.agekey', '.pub'] },
+  wireguard: { generate: generateWireguard, suffixes: ['', '.pub'] },
+  'rsa-3072': { generate: () => generateRsa(3072), suffixes: ['.key', '.pub'] },
+  'rsa-4096': { generate: () => generateRsa(4096), suffixes: ['.key', '.pub'] },
+  'ec-p256': { generate: generateEc, suffixes: ['.key', '.pub'] },
+  htpasswd: { generate: generateHtpasswd, suffixes: ['', '.htpasswd'] },
 };
 
 function generateSsh({ comment }: KeyPairRecipe, random: Random): Halves {
@@ -237,7 +243,7 @@ export async function generateKeyPair(
   random: Random,
 ): Promise<KeyPair> {
   const [secretName, otherName] = keyPairNames(recipe.kind, name);
-  const { secret, other, isPublic, secretPart = {} } = await generators[recipe.kind](recipe, random);
+  const { secret, other, isPublic, secretPart = {} } = await formats[recipe.kind].generate(recipe, random);
   return {
     values: new Map([
       [secretName, new SecretValue(secret)],
@@ -251,32 +257,17 @@ export async function generateKeyPair(
   };
 }
 
-/** The suffixes that are appended to the requested name. The private half comes first. */
-const keySuffixes: Record<KeyPairKind, readonly [string, string]> = {
-  // Flux reads a deploy key from `identity` and `identity.pub`.
-  ssh: ['', '.pub'],
-  // Flux treats every key with this suffix as an age identity.
-  age: ['.agekey', '.pub'],
-  wireguard: ['', '.pub'],
-  'rsa-3072': ['.key', '.pub'],
-  'rsa-4096': ['.key', '.pub'],
-  'ec-p256': ['.key', '.pub'],
-  htpasswd: ['', '.htpasswd'],
-};
-
 /** The Vault key names of both halves, the private half first. Throws bad-argument if either name is invalid. */
 export function keyPairNames(kind: KeyPairKind, name: KeyName): readonly [KeyName, KeyName] {
-  const [first, second] = keySuffixes[kind].map((ending) => KeyName.safeParse(`${name}${ending}`));
+  const [first, second] = formats[kind].suffixes.map((ending) => KeyName.safeParse(`${name}${ending}`));
   if (first?.success && second?.success) return [first.data, second.data];
   throw badOption('properties', 'the name is too long for a key pair', 'Choose a shorter name.');
 }
 
 /** Fills in the defaults. Throws bad-argument for text that would break the line it ends up in. */
-export function createKeyPairRecipe(options: {
-  readonly kind: KeyPairKind;
-  readonly comment?: string;
-  readonly user?: string;
-}): KeyPairRecipe {
+export function createKeyPairRecipe(
+  options: Pick<KeyPairRecipe, 'kind'> & Partial<KeyPairRecipe>,
+): KeyPairRecipe {
   const { kind, comment = 'chatelaine', user = 'admin' } = options;
   if (!/^[\x21-\x7e]{1,100}$/.test(comment)) {
     throw badOption(

@@ -119,16 +119,18 @@ const defaultLengths: Record<ValueKind, number> = {
 };
 
 /** Fills in the defaults. Throws bad-argument if values would be too easy to guess. */
-export function createRecipe(options: { kind?: ValueKind; length?: number; alphabet?: Alphabet }): Recipe {
+export function createRecipe(options: Partial<Recipe>): Recipe {
   const kind = options.kind ?? 'password';
   const recipe: Recipe = {
     kind,
     length: kind === 'uuid' ? defaultLengths.uuid : (options.length ?? defaultLengths[kind]),
     alphabet: options.alphabet ?? 'alphanumeric',
   };
-  const found = unusableOption(recipe, options) ?? lengthProblem(recipe);
-  if (found === undefined) return recipe;
-  throw badOption(found.argument ?? 'length', found.problem, found.next);
+  assertOptionsApply(kind, options);
+  const problem = recipeProblem(recipe);
+  if (problem === undefined) return recipe;
+  const next = `Omit the length to use the default of ${defaultLengths[kind]} characters.`;
+  throw badOption('length', problem, next);
 }
 
 export function badOption(argument: string, problem: string, next: string): ChatelaineError {
@@ -141,31 +143,15 @@ export function badOption(argument: string, problem: string, next: string): Chat
   });
 }
 
-interface OptionProblem {
-  readonly problem: string;
-  readonly next: string;
-  readonly argument?: string;
-}
-
-function lengthProblem(recipe: Recipe): OptionProblem | undefined {
-  const problem = recipeProblem(recipe);
-  const next = `Omit the length to use the default of ${defaultLengths[recipe.kind]} characters.`;
-  return problem === undefined ? undefined : { problem, next };
-}
-
-function unusableOption(
-  recipe: Recipe,
-  options: { length?: number; alphabet?: Alphabet },
-): OptionProblem | undefined {
-  if (recipe.kind === 'uuid' && options.length !== undefined)
-    return { problem: 'a UUID has a fixed length', next: 'Omit the length and try again.' };
-  if (recipe.kind !== 'password' && options.alphabet !== undefined)
-    return {
-      problem: `you can only choose an alphabet for passwords, not for ${recipe.kind} values`,
-      next: 'Omit --alphabet, or use --kind password.',
-      argument: 'alphabet',
-    };
-  return undefined;
+function assertOptionsApply(kind: ValueKind, { length, alphabet }: Partial<Recipe>): void {
+  if (kind === 'uuid' && length !== undefined)
+    throw badOption('length', 'a UUID has a fixed length', 'Omit the length and try again.');
+  if (kind !== 'password' && alphabet !== undefined)
+    throw badOption(
+      'alphabet',
+      `you can only choose an alphabet for passwords, not for ${kind} values`,
+      'Omit --alphabet, or use --kind password.',
+    );
 }
 
 /** The minimum entropy of a generated value. Threat: values with less can be guessed offline. */

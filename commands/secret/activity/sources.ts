@@ -7,15 +7,12 @@ import { formatObjectName, namespaceOf } from '../../../src/core/names/names.ts'
 import type { Certificate } from '../../../src/core/ports/certificates.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { DatedRoleRotation, DatedVersion } from '../../../src/keys/catalog/metadata-cache.ts';
+import type { Coverage } from '../../../src/keys/catalog/read-cache.ts';
 import { mayReadRecord, qualifiedTarget } from '../../../src/workflows/proposals/views.ts';
 import type { ActivityEntry } from '../../../src/workflows/review/activity.ts';
 import type { MountSecrets } from '../list/sources.ts';
 
-interface Unreadable {
-  /** The number of paths or roles that couldn't be read. */
-  readonly unreadable: number;
-  readonly why?: string | undefined;
-}
+type Unreadable = Pick<Coverage, 'unreadable' | 'why'>;
 
 function sumUnreadable(results: readonly Unreadable[]): Unreadable {
   return {

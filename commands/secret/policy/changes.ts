@@ -47,6 +47,13 @@ export interface PathChange extends Policy {
   readonly independent?: boolean | undefined;
 }
 
+export interface LocationPlan {
+  readonly located?: MetadataChange;
+  readonly question?: Card;
+  readonly confirmation?: Confirmation;
+  readonly shared?: SharedDatabases | undefined;
+}
+
 /**
  * Prepares the keys' location: whether their values also exist outside Vault. If that could allow a known or suspected
  * encryption key to be rotated, it returns a card that asks for confirmation instead.
@@ -55,12 +62,7 @@ export async function planLocation(
   context: CommandContext,
   { name: target, target: { namespace } }: Secret,
   change: PathChange,
-): Promise<{
-  readonly located?: MetadataChange;
-  readonly question?: Card;
-  readonly confirmation?: Confirmation;
-  readonly shared?: SharedDatabases | undefined;
-}> {
+): Promise<LocationPlan> {
   const { permissions, actor } = context;
   const { path, keys, location, confirm, confirmCommand } = change;
   if (location === undefined) return {};

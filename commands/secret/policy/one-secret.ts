@@ -29,6 +29,7 @@ import {
 } from './cards.ts';
 import { cautionSteps, noteCautions } from './cautions.ts';
 import {
+  type LocationPlan,
   type PathChange,
   planExpiry,
   planInterval,
@@ -36,7 +37,6 @@ import {
   saveRolePolicy,
   selectedRoles,
 } from './changes.ts';
-import type { Confirmation } from './confirmation.ts';
 import { assumedMountSteps } from './mounts.ts';
 import { nextStep } from './next-step.ts';
 import { blockedTitle, findObstacles, type Obstacle, obstacleLines } from './obstacles.ts';
@@ -58,19 +58,11 @@ export async function changeOneSecret(
   const path = singlePath(secret, vault.mount);
   const tree = await readKeyTree(vault, path, call);
   const metadata = await vault.metadata(path, call);
-  const {
-    question,
-    shared,
-    confirmation,
-    located = {},
-  } = await planLocation(context, secret, { ...request, path, tree, metadata });
+  const stored = { ...request, path, tree, metadata };
+  const plan = await planLocation(context, secret, stored);
+  const { question, located = {} } = plan;
   if (question !== undefined) return { card: question };
-  const change = {
-    ...request,
-    path,
-    tree,
-    metadata: previewHistory(metadata, located),
-  };
+  const change = { ...stored, metadata: previewHistory(metadata, located) };
   const changes = [
     located,
     await planInterval(context, secret, change),
@@ -109,12 +101,7 @@ export async function changeOneSecret(
   await updateHistory(context, path, ...changes);
   noteCautions(context, cautions);
   const obstacles = await findObstacles(context, { target: secret.name, path, keys: scheduled });
-  const { outcome, ...card } = describeChange(
-    context,
-    secret.name,
-    { ...change, changed, confirmation, obstacles },
-    shared,
-  );
+  const { outcome, ...card } = describeChange(context, secret.name, { ...change, changed, obstacles }, plan);
   const named = { target: secret.name, properties: keys, path: request.path && path };
   const next = location === undefined || obstacles.length > 0 ? {} : await nextStep(context, saved, named);
   const left = remainingPolicy(named, request, changed);
@@ -131,12 +118,8 @@ function withNextStep(card: Card, location: PolicyRequest['location'], next: Par
 function describeChange(
   context: CommandContext,
   name: string,
-  change: PathChange & {
-    readonly changed: SecretMetadata;
-    readonly confirmation: Confirmation | undefined;
-    readonly obstacles: readonly Obstacle[];
-  },
-  shared: SharedDatabases | undefined,
+  change: PathChange & { readonly changed: SecretMetadata; readonly obstacles: readonly Obstacle[] },
+  { shared, confirmation }: LocationPlan,
 ): Card & Pick<CommandReply, 'outcome'> {
   const { vault, clock } = context;
   const { path, tree, metadata, keys, every, auto, obstacles } = change;
@@ -162,7 +145,7 @@ function describeChange(
     lines: [
       ...warnings,
       ...sharedDatabaseLines(shared),
-      ...confirmationLines(name, path, change.confirmation),
+      ...confirmationLines(name, path, confirmation),
       ...independenceLines(change.independent),
       ...(every === undefined ? [] : dueLines(change.changed, keys, clock.now())),
       ...(blocked.length > 0 ? [] : intervalLines(every, auto)),

@@ -19,6 +19,7 @@ export interface RevocationRequest {
   readonly target: string;
   readonly keys: readonly KeyName[];
   readonly path: VaultPath | undefined;
+  readonly version: number | undefined;
   readonly withdraw: boolean;
 }
 
@@ -108,10 +109,8 @@ export async function closeDestroyedPath(
   return confirmationAnswer(
     context,
     { target, keys },
-    {
-      said: ` revoked ${listKeys(keys)} in ${mount}/${path}`,
-      caveat: 'Chatelaine can’t verify this with the vendor or server.',
-    },
+    ` revoked ${listKeys(keys)} in ${mount}/${path}`,
+    'Chatelaine can’t verify this with the vendor or server.',
   );
 }
 
@@ -119,7 +118,8 @@ export async function closeDestroyedPath(
 export async function confirmationAnswer(
   context: CommandContext,
   { target, keys }: Pick<RevocationRequest, 'target' | 'keys'>,
-  { said, caveat }: { readonly said: string; readonly caveat: Text },
+  said: string,
+  caveat: Text,
 ): Promise<CommandReply> {
   const { actor, clock, call } = context;
   const { items, gaps } = await readVisibleObjectWork(context, call);

@@ -17,7 +17,7 @@ import {
 import { commandExample, say, suggest } from '../../../src/core/cards/message.ts';
 import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../src/core/errors.ts';
 import { utcDate } from '../../../src/core/expiry-date.ts';
-import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import type { VaultPath } from '../../../src/core/names/names.ts';
 import { PlanStep } from '../../../src/core/plan.ts';
 import type { MetadataChange, SecretMetadata } from '../../../src/core/ports/vault.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
@@ -112,14 +112,13 @@ export const revoked = defineCommand({
   }),
   positional: ['target', 'properties'],
   async handler(context, { target, properties: keys, version, withdraw = false, unused, path }) {
-    const request = { target, keys, path, withdraw };
+    const request = { target, keys, path, version, withdraw };
     if (unused) return confirmUnused(context, request);
-    const found = await findSubject(context, request, version);
-    const choice = { keys, version, withdraw };
-    if (!('record' in found)) return recordConfirmation(context, existingSubject(context, found), choice);
+    const found = await findSubject(context, request);
+    if (!('record' in found)) return recordConfirmation(context, existingSubject(context, found), request);
     return hasLostMetadata(found)
       ? closeDestroyedPath(found, request)
-      : recordConfirmation(found.context, removedSubject(found), choice);
+      : recordConfirmation(found.context, removedSubject(found), request);
   },
 });
 
@@ -127,12 +126,11 @@ export const revoked = defineCommand({
 async function findSubject(
   context: CommandContext,
   request: RevocationRequest,
-  version: number | undefined,
 ): Promise<Secret | RemovedSecret> {
   try {
     const secret = await findSecretToChange(context, { ...request, permission: 'set' });
     const path = singlePath(secret, context.vault.mount);
-    if (request.withdraw || version !== undefined) return secret;
+    if (request.withdraw || request.version !== undefined) return secret;
     const lost = await findRemovedSecret(context, { ...request, path });
     return lost !== undefined && isOnlyOnRecord(lost, request.keys) ? lost : secret;
   } catch (error) {
@@ -188,15 +186,15 @@ function removedSubject({ context, record: { target, path } }: RemovedSecret): S
 async function recordConfirmation(
   context: CommandContext,
   secret: Subject,
-  choice: Choice,
+  request: RevocationRequest,
 ): Promise<CommandReply> {
   const { vault, secretSync, records, call, actor, clock } = context;
   const { path } = secret;
-  const { withdraw } = choice;
+  const { withdraw } = request;
   const leakedPaths = leakedPathsOf(context, records);
   const leaks = openLeaksIn(await leakedPaths.readMemory(call), path);
   const metadata = previewHistory(await vault.metadata(path, call), (each) => openLeaksPatch(each, leaks));
-  const chosen = chooseValues(secret.name, metadata, findAwaited(context, secret, metadata), choice);
+  const chosen = chooseValues(secret.name, metadata, findAwaited(context, secret, metadata), request);
   const confirmation = { revoked: utcDate(clock.now()), by: actor.id };
   const issued = issuerEntriesAt(context, path).map(({ secretKey }) => secretKey);
   const changeFor =
@@ -318,18 +316,12 @@ function stillAccepted(target: string, working: readonly ValueRecord[], work: re
   };
 }
 
-interface Choice {
-  readonly keys: readonly KeyName[];
-  readonly version: number | undefined;
-  readonly withdraw: boolean;
-}
-
 /** Returns one value for each key. Throws bad-argument if the request doesn't say which. */
 function chooseValues(
   target: string,
   metadata: Versioned,
   awaited: readonly AwaitedValue[],
-  { keys, version, withdraw }: Choice,
+  { keys, version, withdraw }: RevocationRequest,
 ): readonly ValueRecord[] {
   const { records, atIssuers } = withOldCredentials(metadata, awaited);
   const isAwaited = (record: ValueRecord): boolean =>

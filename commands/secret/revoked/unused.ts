@@ -50,10 +50,8 @@ export async function confirmUnused(
   return confirmationAnswer(
     context,
     { target, keys },
-    {
-      said: ` closed the leak of ${listKeys(keys)} in ${target}`,
-      caveat: 'Chatelaine can’t verify that no app has the revoked value.',
-    },
+    ` closed the leak of ${listKeys(keys)} in ${target}`,
+    'Chatelaine can’t verify that no app has the revoked value.',
   );
 }
 

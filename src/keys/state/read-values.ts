@@ -10,6 +10,7 @@ import {
   isInVersion,
   mayBeBack,
   mayBeInVersion,
+  readValueRecords,
   restorableUntil,
   stateOfValue,
   type ValueRecord,
@@ -20,15 +21,10 @@ import { type KnownValue, occurrenceOf } from './facts.ts';
 
 import type { KeyEvidence } from './read-evidence.ts';
 
-/** Oldest first. `all` are the records of the whole path. */
-export function readValues(
-  metadata: Dated,
-  known: KeyEvidence,
-  key: KeyName,
-  all: readonly ValueRecord[],
-): readonly KnownValue[] {
+/** Oldest first. */
+export function readValues(metadata: Dated, known: KeyEvidence, key: KeyName): readonly KnownValue[] {
   const { firstVersionOf, evidence } = known;
-  const records = all.filter((each) => each.key === key);
+  const records = readValueRecords(metadata).filter((each) => each.key === key);
   const others = evidence.filter(
     ({ version }) => !records.some(({ last }) => firstVersionOf(last) === firstVersionOf(version)),
   );

@@ -53,7 +53,7 @@ export function readKeyFacts(setup: PathSetup, metadata: Dated, key: KeyName): K
   const firstVersionOf = issuer === undefined ? known.firstVersionOf : readFirstVersions(metadata, key);
   const currentSince = firstVersionOf(currentVersion);
   const deliveredVersion = readDeliveredVersion(metadata, key);
-  const values = readValues(metadata, known, key, readValueRecords(metadata));
+  const values = readValues(metadata, known, key);
   return {
     key,
     hasCheck: check !== undefined,

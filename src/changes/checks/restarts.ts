@@ -1,6 +1,6 @@
 /** Checks what else a restart would change. A container that starts reads all its Secrets, so this covers every path of its workload. */
 
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn } from '../../core/errors.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { WorkloadName } from '../../core/ports/workloads.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
@@ -42,19 +42,12 @@ export async function readPaths(
   own: readonly UsedPath[],
 ): Promise<readonly UsedPath[]> {
   const paths = [...new Set(readers.flatMap(pathsOf))].map(async (path) => {
-    try {
-      return (
-        own.find((each) => each.path === path) ?? {
-          path,
-          metadata: await vault.metadata(path, call),
-          keys: [],
-        }
-      );
-    } catch (error) {
-      // The bot has no unfinished write in a path that is gone, or to which it has no access.
-      if (!isKnownError(error, 'vault-missing', 'vault-deleted', 'vault-denied')) throw error;
-      return [];
-    }
+    const known = own.find((each) => each.path === path);
+    if (known !== undefined) return known;
+    // The bot has no unfinished write in a path that is gone, or to which it has no access.
+    const orNone = fallBackOn(['vault-missing', 'vault-deleted', 'vault-denied'], undefined);
+    const metadata = await vault.metadata(path, call).catch(orNone);
+    return metadata === undefined ? [] : { path, metadata, keys: [] };
   });
   return (await Promise.all(paths)).flat();
 }

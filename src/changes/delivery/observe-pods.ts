@@ -92,7 +92,7 @@ export async function listPodsOf(
   return new Map(found.flat());
 }
 
-async function listOrExplain(
+export async function listOrExplain(
   { workloads, call }: ObserveContext,
   scope: PodScope,
   limited: Call,

@@ -86,10 +86,5 @@ export async function writeEntered(
 }
 
 export function valueFileError(problem: string, next = 'Check the input of --from-file.'): ChatelaineError {
-  return errorBeforeChange({
-    code: 'bad-argument',
-    activity: 'reading the value',
-    problem,
-    next,
-  });
+  return errorBeforeChange({ code: 'bad-argument', activity: 'reading the value', problem, next });
 }

@@ -13,6 +13,7 @@ import type { PlannedWrite } from '../../engine/gate.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { existingKeys } from '../../keys/selection/existing.ts';
 import { isNestedKey, type KeyChoice, nestValues } from '../../keys/selection/nested.ts';
+import { readMetadataIfAny } from '../holders/read-path.ts';
 
 /**
  * The progress of a write. intended: a request may have been sent, and may have succeeded. unknown: a new version
@@ -187,14 +188,9 @@ async function readNewest(
   mayBeWritten: boolean,
 ): Promise<number> {
   const { vault, call } = context;
-  const read = (): ReturnType<Vault['metadata']> => vault.metadata(path, call);
-  try {
-    const readTimeoutMs = mayBeWritten ? unknownOutcomeTimeoutMs : timeoutMs;
-    return (await retryDuringElection(context, 'read', read, readTimeoutMs)).currentVersion;
-  } catch (error) {
-    if (isKnownError(error, 'vault-missing')) return 0;
-    throw error;
-  }
+  const read = () => readMetadataIfAny(vault, path, call);
+  const readTimeoutMs = mayBeWritten ? unknownOutcomeTimeoutMs : timeoutMs;
+  return (await retryDuringElection(context, 'read', read, readTimeoutMs))?.currentVersion ?? 0;
 }
 
 /** Throws vault-conflict if someone else has already written one of these keys. */

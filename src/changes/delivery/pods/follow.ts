@@ -1,7 +1,6 @@
 /** Follows a workload's pods from its restart until they have the new value and work, or until they fail. */
 
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
 import { finishedReason } from '../../../core/clock.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
 import type { RolloutBaseline, RolloutOutcome } from '../../../core/ports/workloads.ts';
@@ -16,6 +15,7 @@ import {
   isFailing,
 } from '../../verdict/pod-health.ts';
 import { refusedLogins } from '../logins/holders.ts';
+import { listOrExplain } from '../observe-pods.ts';
 import {
   areOldPodsLockedOut,
   type ConsumerProgress,
@@ -193,15 +193,13 @@ export class PodFollower {
   }
 
   async #listAndCheck(findReason: (pods: readonly Pod[]) => Reason | undefined): Promise<Reason | undefined> {
-    const { workloads, call } = this.#context;
-    try {
-      this.#pods = await workloads.pods(this.#restart.ticket.workload, this.#context.within(listTimeoutMs));
-    } catch (error) {
-      call.signal.throwIfAborted();
-      if (!isRecoverable(error, call)) throw error;
-      this.#waitingFor = { code: 'pods-unreadable', error: error.problem };
-      return this.#waitingFor;
+    const call = this.#context.within(listTimeoutMs);
+    const pods = await listOrExplain(this.#context, this.#restart.ticket.workload, call);
+    if ('code' in pods) {
+      this.#waitingFor = pods;
+      return pods;
     }
+    this.#pods = pods;
     this.#noteEvidence();
     this.#waitingFor = findReason(this.#pods);
     [this.#firstSeen, this.#seenNow] = [this.#seenNow, new Map()];

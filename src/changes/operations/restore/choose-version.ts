@@ -117,10 +117,5 @@ function historyAdvice(target: string): Wording {
 
 export function undoError(target: string, problem: string, next: Wording): ChatelaineError {
   const activity = `undoing the change to ${target}`;
-  return errorBeforeChange({
-    code: 'bad-argument',
-    activity,
-    problem,
-    next,
-  });
+  return errorBeforeChange({ code: 'bad-argument', activity, problem, next });
 }

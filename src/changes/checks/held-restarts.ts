@@ -12,6 +12,7 @@ import { readVersionRecords } from '../../keys/metadata/versions.ts';
 import { firstVersionOfValue, keyStatesOf, setupOf } from '../../keys/state/read.ts';
 import { observeConsumers } from '../delivery/observe-pods.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
+import { allConsumers } from '../delivery/plan/recipients.ts';
 import { skipRestart } from '../delivery/plan/restart-decision.ts';
 import {
   type ConsumerProgress,
@@ -101,18 +102,15 @@ async function findHolds(
   const holds = keys.map(async (key): Promise<readonly Hold[]> => {
     const since = firstVersionOfValue(metadata, key);
     if (readDeliveredVersion(metadata, key) >= since) return [];
-    const {
-      readers,
-      consumers,
-      possibleConsumers = [],
-    } = await recipientsOfKeys(context, { path, keys: [key] });
+    const recipients = await recipientsOfKeys(context, { path, keys: [key] });
+    const { readers } = recipients;
     const isKnown =
       refused.includes(key) ||
       (await observeOperators(context, { path, metadata, keys: [key], readers })) === 'unapplied';
     if (!isKnown) return [];
     const value = newestVersion(path, { ...metadata, currentVersion: since });
     // A restart does no further harm to pods that already have the value.
-    return (await observeConsumers(context, [...consumers, ...possibleConsumers]))
+    return (await observeConsumers(context, allConsumers(recipients)))
       .filter((each) => each.workload.isUnaffected !== true)
       .filter((each) => isBehind(each, value, 'no') || isBehind(each, value, 'unknown'))
       .map(({ workload }) => ({ workload: formatWorkload(workload), path, key }));

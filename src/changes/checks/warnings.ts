@@ -3,6 +3,7 @@
 import { findUnchangedTlsKey } from '../../keys/selection/template-uses.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { noteSyncOutages } from '../delivery/plan/outages.ts';
+import { allConsumers } from '../delivery/plan/recipients.ts';
 import type { PlannedChange } from './change.ts';
 import { findCopies } from './same-login.ts';
 
@@ -11,13 +12,9 @@ export function addWarnings(
   context: PlanContext,
 ): void {
   const { addNote } = context;
-  const { readers, consumers, possibleConsumers = [] } = recipients;
+  const { readers } = recipients;
   noteSyncOutages(context, readers);
-  if (
-    [...consumers, ...possibleConsumers].some(
-      ({ workload }) => workload.isVaultServer && !workload.isUnaffected,
-    )
-  )
+  if (allConsumers(recipients).some(({ workload }) => workload.isVaultServer && !workload.isUnaffected))
     addNote?.('read-by-vault');
   if (source.type !== 'kv' || source.isRestore) return;
   const { path, tree, keys } = source;

@@ -10,6 +10,7 @@ import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
 import { otherHolder } from '../delivery/inventory.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { previewDelivery } from '../delivery/plan/plan.ts';
+import { allConsumers } from '../delivery/plan/recipients.ts';
 import {
   type DeliveryState,
   formatWorkload,
@@ -63,8 +64,7 @@ async function currentConsumers(
     return context.secrets.consumersOf(
       readers.flatMap((each) => context.secretSync.externalSecret(each) ?? []),
     );
-  const { consumers, possibleConsumers = [] } = await recipientsOfKeys(context, write);
-  return [...consumers, ...possibleConsumers];
+  return allConsumers(await recipientsOfKeys(context, write));
 }
 
 function mayHoldValue({ kind, replicas, isUnaffected }: Workload): boolean {

@@ -6,6 +6,7 @@ import { addressOf, loginChecksAt } from '../../keys/selection/login-checks.ts';
 import { LoginCheckProgress } from '../delivery/logins/state.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import type { DeliveryState } from '../delivery/state.ts';
+import { workloadNameOf } from '../delivery/steps/prepare.ts';
 
 /** Leaves a check as it is if the bot can't tell, or if something that it doesn't restart itself reads the key. */
 export async function withClientsHeld<State extends DeliveryState>(
@@ -20,12 +21,7 @@ export async function withClientsHeld<State extends DeliveryState>(
     consumers.some(({ by }) => by === 'bot') &&
     consumers.every(({ by, kind }) => runsPods(kind) && (by === 'bot' || by === 'nobody'));
   if (loginChecks === undefined || !isPlain) return state;
-  const users = consumers.map(({ kind, namespace, name, secrets = [] }) => ({
-    kind,
-    namespace,
-    name,
-    secrets,
-  }));
+  const users = consumers.map((each) => ({ ...workloadNameOf(each), secrets: each.secrets ?? [] }));
   const planned = loginChecks.map(async (each): Promise<LoginCheckProgress> => {
     const server = findServer(context, each);
     if (server === undefined || (await context.workloads.mayReachServer(server, users, context.call)))

@@ -9,7 +9,6 @@ import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { utcDate } from '../../core/expiry-date.ts';
 import type { Log } from '../../core/log.ts';
-import { viewOfMount } from '../../core/ports/fleet.ts';
 import type { LoginCheck, LoginStatus, LoginTask } from '../../core/ports/login-checks.ts';
 import type { SecretMetadata } from '../../core/ports/vault.ts';
 import { appNameOf } from '../../core/presets/app-names.ts';
@@ -18,6 +17,7 @@ import { count } from '../../core/text.ts';
 import { dayMs } from '../../core/time.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import type { CreateFreezeCheck, Fleet, View } from '../../engine/operation.ts';
+import { mountViews } from '../../engine/views.ts';
 import type { LoginTest } from '../../keys/metadata/login-tests.ts';
 import { serverOf } from '../../keys/selection/login-checks.ts';
 import type { KeyState } from '../../keys/state/assess.ts';
@@ -42,9 +42,7 @@ const maxConcurrentRequests = 16;
 
 /** Returns no loop if no key has a check. */
 export function dailyLoginTestLoops(options: DailyTestOptions, isLeader: () => boolean): readonly Loop[] {
-  const { fleet } = options;
-  const views = fleet.mounts.map((mount) => fleet.viewOf(viewOfMount(mount)));
-  return views
+  return mountViews(options.fleet)
     .filter(({ worker }) => worker?.logins !== undefined)
     .map((view) => {
       const test = new DailyLoginTest(options, view);

@@ -60,10 +60,10 @@ export function labelHolder({ name, reason }: NamedReason): string {
   return typeof phrase === 'object' && 'complete' in phrase ? text : `${name}: ${text}`;
 }
 
-export function nameHolders(holders: readonly NamedReason[]): string {
+export function nameHolders(holders: readonly NamedReason[], noun = 'object'): string {
   return nameOrCount(
     holders.map(({ name }) => name),
-    'object',
+    noun,
   );
 }
 

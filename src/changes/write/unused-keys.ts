@@ -10,7 +10,7 @@ import { readKeyTree } from '../../keys/selection/nested.ts';
 import { consumerState } from '../delivery/inventory.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { findAnyDatabaseUsage } from '../delivery/plan/database-usage.ts';
-import { predictRecipients } from '../delivery/plan/recipients.ts';
+import { allConsumers, predictRecipients } from '../delivery/plan/recipients.ts';
 import { keepsPreviousValue } from '../delivery/plan/restart-decision.ts';
 import { type ConsumerProgress, type DeliveryState, formatWorkload } from '../delivery/state.ts';
 import { mayUseOtherStore } from '../overrides/other-stores.ts';
@@ -79,7 +79,7 @@ async function hasRunInPod(
   if (isWholePlan && keys.length === 1 && consumers.every(({ outdated }) => outdated !== false))
     return haveServersStarted(consumers);
   const recipients = await predictRecipients(context, { path, keys: [key], tree });
-  const users = [...recipients.consumers, ...(recipients.possibleConsumers ?? [])]
+  const users = allConsumers(recipients)
     .map(({ workload }) => workload)
     .filter(({ isUnaffected }) => isUnaffected !== true);
   const own = consumers.filter((each) => users.some((user) => formatWorkload(user) === formatWorkload(each)));

@@ -5,7 +5,7 @@ import pLimit from 'p-limit';
 import { z } from 'zod';
 import { Transport } from '../../adapters/clients/http.ts';
 import type { Clock } from '../../core/clock.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn } from '../../core/errors.ts';
 import { VaultMount } from '../../core/names/names.ts';
 import type { LoginStatus } from '../../core/ports/login-checks.ts';
 import { checkId, type LoginReport, oldVersionId, writeReport } from '../../core/ports/login-job.ts';
@@ -138,16 +138,10 @@ function accountOf(check: Check): string {
 }
 
 async function readCandidate(vault: LoggedIn, check: Check, version?: number): Promise<Candidate> {
-  try {
-    const stored = await readVersion(vault, check, version);
-    return (
-      (stored && credentialIn(stored.data, { idKey: check.idKey, secretKey: check.key }, nestedValue)) ??
-      'no-value'
-    );
-  } catch (error) {
-    if (isKnownError(error, 'vault-denied')) return 'vault-denied';
-    throw error;
-  }
+  const stored = await readVersion(vault, check, version).catch(fallBackOn(['vault-denied'], 'vault-denied'));
+  if (stored === 'vault-denied') return stored;
+  const keys = { idKey: check.idKey, secretKey: check.key };
+  return (stored && credentialIn(stored.data, keys, nestedValue)) ?? 'no-value';
 }
 
 /** No path has this version, so asking for it tests the policy without reading a value. */

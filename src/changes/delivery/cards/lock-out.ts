@@ -2,6 +2,7 @@
 
 import { isUnrelatedToValue } from '../../../core/reasons/pods.ts';
 import { nameOrCount, plural } from '../../../core/text.ts';
+import { nameHolders } from '../../verdict/inventory-cards.ts';
 import { verdictOf } from '../../verdict/verdict.ts';
 import { deliveryInventory } from '../inventory.ts';
 import { nameServer } from '../logins/holders.ts';
@@ -24,10 +25,7 @@ export function describeLockOut(
     return undefined;
   const atRisk = verdictOf(deliveryInventory(state)).open.filter(({ type }) => type === 'workload');
   if (atRisk.length === 0) return undefined;
-  const names = nameOrCount(
-    atRisk.map(({ name }) => name),
-    'workload',
-  );
+  const names = nameHolders(atRisk, 'workload');
   const database = first?.server ?? 'the database';
   const isSet = databaseUsers.some(({ state: progress }) => progress === 'set');
   const lockedOut = `${names} may now be locked out of the database, because pods that haven’t restarted can’t open new connections.`;

@@ -185,10 +185,7 @@ function describeReasons<T extends Pick<ConsumerProgress, 'why' | 'reason'>>(
   return [...Map.groupBy(explained, ({ reason }) => describeReason(reason))]
     .slice(0, 2)
     .map(([clause, group]) => {
-      const names = nameOrCount(
-        group.map(({ name }) => name),
-        noun,
-      );
+      const names = nameHolders(group, noun);
       const reason = group[0]?.reason;
       // If there is only one object, the title already names it.
       if (reason === undefined || isPodReason(reason))

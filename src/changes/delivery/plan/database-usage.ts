@@ -50,18 +50,13 @@ export function planDatabaseUsers(
   { users }: Pick<DatabaseUsage, 'users'>,
   isRestartForced: boolean,
 ): DatabaseUserProgress[] {
-  return users.map((each) => {
+  return users.map((each): DatabaseUserProgress => {
     const { kind, namespace, name, user, operator, server, reader, updateBlocker, problem } = each;
     const reason: Reason | undefined = updateBlocker
       ? { code: 'update-blocked', blocker: updateBlocker }
       : problem;
-    const progress =
-      reason === undefined
-        ? { state: 'waiting' as const }
-        : {
-            state: isRestartForced ? ('unverifiable' as const) : ('skipped' as const),
-            ...withClause(reason),
-          };
-    return { kind, namespace, name, user, operator, server, reader: formatObjectName(reader), ...progress };
+    const base = { kind, namespace, name, user, operator, server, reader: formatObjectName(reader) };
+    if (reason === undefined) return { ...base, state: 'waiting' };
+    return { ...base, state: isRestartForced ? 'unverifiable' : 'skipped', ...withClause(reason) };
   });
 }

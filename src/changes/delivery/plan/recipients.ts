@@ -45,6 +45,11 @@ export interface Recipients {
   readonly doubtAbout?: (reader: SyncedSecret) => SyncDoubt | undefined;
 }
 
+/** The workloads that get the value, or may get it. */
+export function allConsumers({ consumers, possibleConsumers = [] }: Recipients): readonly Consumer[] {
+  return [...consumers, ...possibleConsumers];
+}
+
 /**
  * The doubts that a sync settles. The template was given the new value, so its output has either that value or none.
  * Only the workloads stay in doubt, until they have restarted.

@@ -5,11 +5,11 @@ import { isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log.ts';
 import { exemptPermit, permitted } from '../../../core/permit.ts';
-import { viewOfMount } from '../../../core/ports/fleet.ts';
 import type { IssuerEntry, IssuerOutcome } from '../../../core/ports/issuers.ts';
 import { workerDeadlineMs } from '../../../core/ports/worker.ts';
 import { everyWhileLeading, type Loop } from '../../../engine/loops.ts';
 import type { CreateFreezeCheck, Fleet, View } from '../../../engine/operation.ts';
+import { mountViews } from '../../../engine/views.ts';
 import { type CredentialRecord, credentialRecordsPatch } from '../../../keys/metadata/credentials.ts';
 import { updateHistory } from '../../../keys/metadata/update.ts';
 import { keyStateOf, setupOf } from '../../../keys/state/read.ts';
@@ -25,12 +25,11 @@ export interface DeletionOptions {
 const hourMs = 60 * 60_000;
 
 function entriesOf(fleet: Fleet): readonly { readonly view: View; readonly entry: IssuerEntry }[] {
-  return fleet.mounts.flatMap((mount) => {
-    const view = fleet.viewOf(viewOfMount(mount));
-    return (view.worker?.issuers?.entries ?? [])
+  return mountViews(fleet).flatMap((view) =>
+    (view.worker?.issuers?.entries ?? [])
       .filter(({ method }) => method === 'issue')
-      .map((entry) => ({ view, entry }));
-  });
+      .map((entry) => ({ view, entry })),
+  );
 }
 
 /** Returns no loop if no issuer has keys. */

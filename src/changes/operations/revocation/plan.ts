@@ -20,6 +20,7 @@ import {
 } from '../../delivery/observe-pods.ts';
 import type { PlanContext } from '../../delivery/plan/context.ts';
 import { planDelivery } from '../../delivery/plan/plan.ts';
+import { allConsumers } from '../../delivery/plan/recipients.ts';
 import { type ConsumerProgress, formatWorkload, type OtherHolder } from '../../delivery/state.ts';
 import { noteAmbiguousPaths } from '../../holders/ambiguous-paths.ts';
 import { inSecretSince, type NewestValue, newestVersion } from '../../holders/newest-value.ts';
@@ -83,10 +84,7 @@ export async function planRevocation(
     isProvenIn: undefined,
     isOtherLogin: true,
   };
-  const observed = await observeConsumers(context, [
-    ...recipients.consumers,
-    ...(recipients.possibleConsumers ?? []),
-  ]);
+  const observed = await observeConsumers(context, allConsumers(recipients));
   const syncedAt = Math.max(...recipients.readers.map((reader) => inSecretSince(reader, newest)));
   return {
     target,

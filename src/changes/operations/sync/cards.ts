@@ -18,7 +18,7 @@ import { otherHolder } from '../../delivery/inventory.ts';
 import { isUpToDate } from '../../delivery/state.ts';
 import { visibilityFor } from '../../delivery/visible-state.ts';
 import { isVisible, type Visibility } from '../../verdict/inventory.ts';
-import { reasonsOf } from '../../verdict/inventory-cards.ts';
+import { nameHolders, reasonsOf } from '../../verdict/inventory-cards.ts';
 import { unhealthyWorkloads, unverifiedWorkloads } from './inventory.ts';
 import type { SyncState } from './state.ts';
 
@@ -139,10 +139,7 @@ function describeUnhealthy(state: SyncState, canSee: Visibility): DeliveryWordin
   const failing = unhealthy.filter((each) => each.state === 'failing');
   const worst = failing.length > 0 ? failing : unhealthy;
   const names = worst.every((each) => isVisible(each, canSee))
-    ? nameOrCount(
-        worst.map(({ name }) => name),
-        'workload',
-      )
+    ? nameHolders(worst, 'workload')
     : count(worst.length, 'workload');
   const problem =
     failing.length > 0

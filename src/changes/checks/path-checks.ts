@@ -70,15 +70,11 @@ function checkRateLimits(
  * on the number of versions that the path is known to keep.
  */
 export function checkPinsSurvive(
-  {
-    secretSync,
-    vault,
-    permissions,
-    actor,
-  }: Pick<PlanContext, 'secretSync' | 'vault' | 'permissions' | 'actor'>,
+  context: Pick<PlanContext, 'secretSync' | 'vault' | 'permissions' | 'actor'>,
   path: VaultPath,
   metadata: PathMetadata,
 ): Refusal | undefined {
+  const { secretSync, vault, permissions, actor } = context;
   return checkPinsOf(
     { mount: vault.mount, path, metadata, readers: secretSync.readersOf(path) },
     ({ namespace }) => permissions.allows(actor, 'read', { namespace }),

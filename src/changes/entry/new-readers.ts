@@ -127,12 +127,8 @@ async function withOwnValuesKept(
 }
 
 function onlyNew(found: DeliveredTo, planned: DeliveredTo): DeliveredTo {
-  const idOf = (each: {
-    kind?: string;
-    namespace?: string | undefined;
-    name: string;
-    user?: string;
-  }): string => [each.kind, each.namespace, each.name, each.user].join();
+  const idOf = (each: Partial<Record<'kind' | 'namespace' | 'name' | 'user', string | undefined>>): string =>
+    [each.kind, each.namespace, each.name, each.user].join();
   const known = new Set(
     [...planned.readers, ...planned.consumers, ...planned.databaseUsers, ...(planned.others ?? [])].map(idOf),
   );

@@ -52,11 +52,8 @@ export async function findUnchangedBaseline(
 export function withRestoredBaselines(
   { secretSync }: Pick<PlanContext, 'secretSync'>,
   users: DatabaseUserProgress[],
-  {
-    path,
-    metadata,
-    restores,
-  }: { readonly path: VaultPath; readonly metadata: Dated; readonly restores: number },
+  { path, metadata }: { readonly path: VaultPath; readonly metadata: Dated },
+  restores: number,
 ): DatabaseUserProgress[] {
   const verified = readVerifiedVersion(metadata) ?? 1;
   if (restores !== verified && restores !== readChanges(metadata).get(verified)?.restores) return users;

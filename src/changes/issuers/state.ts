@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { IssuerEntry } from '../../core/ports/issuers.ts';
 import { WorkerFailure } from '../../core/ports/worker.ts';
-import type { ResultFacts } from '../../core/result/schema.ts';
+import type { ResultEntry, ResultFacts } from '../../core/result/schema.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import type { TargetedDelivery } from '../delivery/state.ts';
 import type { VersionState } from '../write/state.ts';
@@ -124,11 +124,7 @@ export function credentialFacts({
   };
 }
 
-function resultOf({
-  method,
-  state,
-  deleteAt,
-}: CredentialProgress): NonNullable<ResultFacts['credentials']>[number]['state'] {
+function resultOf({ method, state, deleteAt }: CredentialProgress): ResultEntry<'credentials'>['state'] {
   if (state === 'unchanged') return state;
   if (state === 'intended') return 'unconfirmed';
   if (method !== 'issue') return state === 'done' ? 'applied' : 'not-applied';

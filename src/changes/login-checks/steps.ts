@@ -177,11 +177,7 @@ function mayGoOn({ answer, old = 'refused', refusals = 0, ...check }: LoginCheck
 }
 
 /** The worker only reports an accepted value once a control, or else a made-up value, was refused. */
-function countRefusals({
-  answer,
-  old,
-  control,
-}: Pick<LoginCheckProgress, 'answer' | 'old' | 'control'>): number {
+function countRefusals({ answer, old, control }: Partial<LoginCheckProgress>): number {
   if (answer === 'accepted') return control === undefined ? 0 : 1;
   if (answer === 'inconsistent') return 2;
   return Number(answer === 'refused') + Number(old === 'refused');

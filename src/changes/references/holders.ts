@@ -61,7 +61,7 @@ export async function findUnreached(
     // A new app may get its other keys from the same request.
     const isAwaited = found.cause === 'not-in-vault' && found.reader.ready.status !== 'True';
     if (names.has(formatObjectName(found.reader)) && !isAwaited) return found;
-    const keys = keysWithOldValue(ports, found, { path: write.path, written, keysAt });
+    const keys = keysWithOldValue(ports, found, { path: write.path, written }, keysAt);
     return keys.length === 0 ? [] : { ...found, keys };
   });
   return { missing, error };
@@ -70,11 +70,8 @@ export async function findUnreached(
 function keysWithOldValue(
   { secretSync }: Ports,
   { reader, workload, keys, cause }: MissingReference,
-  {
-    path,
-    written,
-    keysAt,
-  }: { readonly path: VaultPath; readonly written: readonly KeyName[]; readonly keysAt: KeysAt },
+  { path, written }: { readonly path: VaultPath; readonly written: readonly KeyName[] },
+  keysAt: KeysAt,
 ): readonly string[] {
   const supplied = written.flatMap((key) =>
     reader.reads

@@ -13,6 +13,8 @@ export interface HealthRules extends ExitRules {
   readonly since?: number | undefined;
 }
 
+export type FailureRules = HealthRules & { readonly rolloutMs: number };
+
 /** A problem, with the time at which it began. */
 export interface DatedProblem {
   readonly problem: PodProblem;
@@ -79,10 +81,7 @@ export function findExcusedRestart(pods: readonly Pod[], rules: HealthRules): Po
 }
 
 /** Returns the problem of a workload that is failing, judged from a single look at its pods. */
-export function findFailure(
-  pods: readonly Pod[],
-  rules: HealthRules & { readonly rolloutMs: number },
-): PodProblem | undefined {
+export function findFailure(pods: readonly Pod[], rules: FailureRules): PodProblem | undefined {
   // A pod that is still starting doesn't hide one that can't start at all.
   return rankProblems(pods, rules)
     .filter(({ problem }, index) => index === 0 || problem.excuse === 'no-pod')

@@ -37,10 +37,13 @@ import {
   isUpToDate,
   mayHaveReadStandby,
 } from '../delivery/state.ts';
+import type { RecordContext } from './record-user-pair.ts';
 import { WriteProgress } from './write-step.ts';
 
 /** How long Vault may be unavailable before we give up recording who wrote a version. */
 const recordTimeoutMs = 20_000;
+
+type AuthorContext = RecordContext & Pick<StepContext<never>, 'records' | 'within' | 'actor' | 'id'>;
 
 export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason' | 'skipsRestart'> {
   readonly path: VaultPath;
@@ -67,24 +70,10 @@ export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason' |
  * instead of throwing, because the value is already in Vault and delivery must continue.
  */
 export async function recordAuthor(
-  context: Pick<
-    StepContext<never>,
-    'vault' | 'records' | 'within' | 'actor' | 'id' | 'clock' | 'call' | 'log'
-  >,
-  {
-    path,
-    write,
-    keys,
-    entered,
-    action,
-    reason,
-    restores,
-    skipsRestart,
-    replaces,
-    moreMetadata = () => ({}),
-    observe,
-  }: AuthorRequest,
+  context: AuthorContext,
+  request: AuthorRequest,
 ): Promise<string | undefined> {
+  const { path, write, keys, entered, action, reason, restores, skipsRestart, replaces } = request;
   if (write.version === undefined) return undefined;
   const record = {
     version: write.version,
@@ -121,7 +110,7 @@ export async function recordAuthor(
       !replaces.mayBeUnhealthy(metadata) &&
       healthyVersionPatch(metadata, replaces.version, replaces.consumers)),
     ...(['set', 'create'].includes(action ?? '') && placeholdersPatch(metadata, keys, record.version)),
-    ...moreMetadata(metadata),
+    ...request.moreMetadata?.(metadata),
   });
   try {
     await retryWhileUnavailable(context.clock, call, () =>
@@ -131,7 +120,7 @@ export async function recordAuthor(
         (each) => scheduledDatesPatch(each, record.version - 1),
         change,
         (each) => {
-          observe?.(each);
+          request.observe?.(each);
           return {};
         },
       ),
@@ -155,11 +144,7 @@ export async function recordAuthor(
 }
 
 /** Keeps the version on the to-do list. Not for lasting errors, after which no sync could close the item. */
-export async function rememberWrite(
-  context: Parameters<typeof recordAuthor>[0],
-  path: VaultPath,
-  version: number,
-): Promise<void> {
+export async function rememberWrite(context: AuthorContext, path: VaultPath, version: number): Promise<void> {
   const { records, vault, actor, clock, log } = context;
   const call = context.within(recordTimeoutMs);
   try {

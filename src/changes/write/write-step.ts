@@ -8,7 +8,7 @@ import { say, suggest } from '../../core/cards/message.ts';
 import { adviceOf, ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { VaultPath } from '../../core/names/names.ts';
 import { type Permit, permitted } from '../../core/permit.ts';
-import type { KeyTree, SecretValues, Vault } from '../../core/ports/vault.ts';
+import type { KeyTree, SecretValues } from '../../core/ports/vault.ts';
 import type { PlannedWrite } from '../../engine/gate.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { existingKeys } from '../../keys/selection/existing.ts';

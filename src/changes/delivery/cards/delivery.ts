@@ -206,11 +206,7 @@ function withCause(problem: DeliveryProblem, error: StopReason | undefined): Del
   return problem.why === '' && error !== undefined ? { ...problem, why: sentence(error.problem) } : problem;
 }
 
-function concludeSuccess(
-  state: TargetedDelivery,
-  inventory: Inventory,
-  wording: DeliveryWording,
-): Pick<Card, 'state' | 'title' | 'lines' | 'actions'> {
+function concludeSuccess(state: TargetedDelivery, inventory: Inventory, wording: DeliveryWording): Card {
   const verdict = verdictOf(inventory);
   const { lines = [], ...complete } = wording.complete(verdict);
   const noted = deliveryInventory(state).filter(
@@ -290,10 +286,10 @@ export function reasonLines({ reason }: { readonly reason?: string | undefined }
 
 /** Concludes a delivery that has no problem, if everything that is still open has the same cause. */
 function concludeDoubt(
-  state: Ending['state'],
-  verdict: ReturnType<typeof verdictOf>,
+  state: TargetedDelivery,
+  verdict: Verdict,
   wording: DeliveryWording,
-): Pick<Card, 'state' | 'title' | 'lines' | 'actions'> | undefined {
+): Card | undefined {
   const { unverified } = wording;
   if (verdict.open.length === 0) return undefined;
   if (unverified?.holders.length === verdict.open.length) return unverified.conclusion;

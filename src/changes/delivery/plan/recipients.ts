@@ -138,10 +138,7 @@ function pinBlocker(effect: SecretEffect | undefined): UpdateBlocker | undefined
  */
 function overriddenHolder(
   { permissions, actor, vault }: Pick<PlanContext, 'permissions' | 'actor' | 'vault'>,
-  {
-    reader: { namespace, name },
-    by: path,
-  }: { readonly reader: SyncedSecret; readonly by: VaultPath | undefined },
+  { reader: { namespace, name }, by: path }: Extract<SecretEffect, { state: 'overridden' }>,
 ): OtherHolder {
   const isVisible = path !== undefined && permissions.allows(actor, 'read', { namespace, path });
   const reason: Reason = { code: 'key-overridden', by: isVisible ? `${vault.mount}/${path}` : undefined };

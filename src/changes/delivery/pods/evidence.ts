@@ -3,16 +3,13 @@
 import type { Pod } from '../../../core/ports/pods.ts';
 import type { EarlierHealth } from '../../../core/reasons/pods.ts';
 import { describeReason, type Reason } from '../../../core/reasons/reason.ts';
-import { countServing, findFailure, findPodProblem, type HealthRules } from '../../verdict/pod-health.ts';
+import { countServing, type FailureRules, findFailure, findPodProblem } from '../../verdict/pod-health.ts';
 import { usualStartMs } from '../../verdict/pod-starts.ts';
 import { valueReadAt } from '../../verdict/pod-values.ts';
 import type { ConsumerProgress, NewPods, PodBaseline } from '../state.ts';
 
 /** Summarises a workload's pods before its Secret changes. */
-export function podBaselineOf(
-  pods: readonly Pod[],
-  rules: HealthRules & { readonly rolloutMs: number },
-): PodBaseline {
+export function podBaselineOf(pods: readonly Pod[], rules: FailureRules): PodBaseline {
   const starts = pods.flatMap(({ containers }) =>
     containers.flatMap(({ runningSince }) => runningSince ?? []),
   );
@@ -28,10 +25,7 @@ export function revisionsOf(pods: readonly Pod[]): string[] {
   return [...new Set(pods.flatMap(({ revision }) => revision ?? []))];
 }
 
-function healthOf(
-  pods: readonly Pod[],
-  rules: HealthRules & { readonly rolloutMs: number },
-): EarlierHealth | undefined {
+function healthOf(pods: readonly Pod[], rules: FailureRules): EarlierHealth | undefined {
   if (findFailure(pods, rules) !== undefined) return 'failing';
   if (countServing(pods, rules) === 0) return findPodProblem(pods, rules) && 'starting';
   const hasRestarted = pods.some(({ containers }) => containers.some(({ restartCount }) => restartCount > 0));

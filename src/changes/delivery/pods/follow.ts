@@ -68,6 +68,8 @@ export interface FollowedRestart {
   readonly onStall?: () => void;
 }
 
+type Outcome<State> = Extract<RolloutOutcome, { state: State }>;
+
 /** How the wait ended. `outcome` is the controller's account, for when the pods give no reason. */
 export type PodResult =
   | {
@@ -122,7 +124,7 @@ export class PodFollower {
   }
 
   /** Waits for the controller to finish, but returns as soon as a new pod fails. The pods aren't verified yet. */
-  async untilRolledOut(call: Call): Promise<PodResult | Extract<RolloutOutcome, { state: 'ready' }>> {
+  async untilRolledOut(call: Call): Promise<PodResult | Outcome<'ready'>> {
     const { workloads, clock } = this.#context;
     const stop = new AbortController();
     const signal = AbortSignal.any([call.signal, stop.signal]);
@@ -150,10 +152,7 @@ export class PodFollower {
   }
 
   /** Waits until the new pods have run for the settle time, and the old ones have gone. */
-  async untilVerified({
-    replicas,
-    restartAt,
-  }: Extract<RolloutOutcome, { state: 'ready' }>): Promise<PodResult> {
+  async untilVerified({ replicas, restartAt }: Outcome<'ready'>): Promise<PodResult> {
     if (restartAt !== undefined) this.#newPods = { ...this.#newPods, createdFrom: restartAt };
     const { clock, call } = this.#context;
     const deadline = this.#context.within(this.#settleMs + this.#context.state.rolloutMs);
@@ -355,10 +354,7 @@ export class PodFollower {
     return this.#giveUpRollout(outcome, isAdvancing);
   }
 
-  #giveUpRollout(
-    outcome: Extract<RolloutOutcome, { state: 'late' | 'failed' }>,
-    isAdvancing: boolean,
-  ): PodResult {
+  #giveUpRollout(outcome: Outcome<'late' | 'failed'>, isAdvancing: boolean): PodResult {
     if (outcome.creationRefusal !== undefined)
       return this.#endedBy(this.#notCreated(outcome.creationRefusal));
     if (this.#waitingFor?.code === 'update-blocked-by-pod')
@@ -445,12 +441,7 @@ function reasonToShow(reason: Reason | undefined): Reason {
 
 const cancelled: PodResult = { state: 'late', reason: { code: 'wait-cancelled' } };
 
-const unsettled: Extract<RolloutOutcome, { state: 'late' }> = {
-  state: 'late',
-  ready: 0,
-  wanted: 0,
-  progress: { code: 'not-settled' },
-};
+const unsettled: Outcome<'late'> = { state: 'late', ready: 0, wanted: 0, progress: { code: 'not-settled' } };
 
 /** If a server has accepted the value, a slow start is too little evidence against it. */
 function endsOutagesEarly(state: DeliveryState): boolean {

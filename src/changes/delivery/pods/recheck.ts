@@ -6,7 +6,7 @@ import type { Pod } from '../../../core/ports/pods.ts';
 import { runsPods } from '../../../core/ports/workloads.ts';
 import type { Reason } from '../../../core/reasons/reason.ts';
 import type { StepContext } from '../../../engine/operation.ts';
-import { countServing, findFailure, findPodProblem } from '../../verdict/pod-health.ts';
+import { countServing, type FailureRules, findFailure, findPodProblem } from '../../verdict/pod-health.ts';
 import { consumerState } from '../inventory.ts';
 import type { ConsumerProgress } from '../state.ts';
 import { workloadNameOf } from '../steps/prepare.ts';
@@ -14,8 +14,6 @@ import { failureReason, ownPods, withDoubt } from './blame.ts';
 import { isNewPod, oldPodReason, podsWithOldValue, withReason } from './evidence.ts';
 
 export type RecheckContext = Pick<StepContext<never>, 'workloads' | 'clock' | 'call' | 'within'>;
-
-export type RecheckRules = Parameters<typeof findFailure>[1];
 
 const listTimeoutMs = 10_000;
 
@@ -47,7 +45,7 @@ export function recheckPods(
 function doubtAbout(
   consumer: ConsumerProgress,
   pods: readonly Pod[],
-  rules: RecheckRules,
+  rules: FailureRules,
 ): Reason | undefined {
   const verified = verifiedPods(consumer, pods);
   const serving = countServing(pods, rules);
@@ -83,7 +81,7 @@ export function recheckRules(
   { clock }: RecheckContext,
   { by, newPods, secrets, excusedRestart: excused }: ConsumerProgress,
   pods: readonly Pod[],
-): RecheckRules {
+): FailureRules {
   const since = newPods?.recoveredAt ?? newPods?.since;
   const { peersSwitchedAt, runningAt } = newPods ?? {};
   const rules = {

@@ -7,18 +7,17 @@ import { ResourceName } from '../../../core/names/names.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
 import { isFailure, isInLaterPod, type PodProblem, staysVerified } from '../../../core/reasons/pods.ts';
 import type { WatchContext } from '../../../engine/operation.ts';
-import { countServing, findExcusedRestart, findFailure } from '../../verdict/pod-health.ts';
+import {
+  countServing,
+  type FailureRules,
+  findExcusedRestart,
+  findFailure,
+} from '../../verdict/pod-health.ts';
 import { runningSinceOf, startLimitMs } from '../../verdict/pod-starts.ts';
 import { type ConsumerProgress, formatWorkload } from '../state.ts';
 import { failureReason, isOfOtherRollout, ownPods, wasReplaced, withDoubt } from './blame.ts';
 import { withReason } from './evidence.ts';
-import {
-  inspectPods,
-  type RecheckContext,
-  type RecheckRules,
-  recheckRules,
-  verifiedPods,
-} from './recheck.ts';
+import { inspectPods, type RecheckContext, recheckRules, verifiedPods } from './recheck.ts';
 
 type PodWatchContext = RecheckContext & Pick<WatchContext<unknown>, 'onGap'>;
 
@@ -99,7 +98,7 @@ function findWatchedFailure(
   context: RecheckContext,
   consumer: ConsumerProgress,
   pods: readonly Pod[],
-  rules: RecheckRules,
+  rules: FailureRules,
 ): PodProblem | undefined {
   const verified = findFailure(ownPods(verifiedPods(consumer, pods), consumer), rules);
   if (verified !== undefined || consumer.reason?.code === 'superseded') return verified;
@@ -141,7 +140,7 @@ function wasRestartedAfter({ workloads }: RecheckContext, consumer: ConsumerProg
 function findLaterFailure(
   consumer: ConsumerProgress,
   later: readonly Pod[],
-  rules: RecheckRules,
+  rules: FailureRules,
 ): PodProblem | undefined {
   const limitOf = (pod: Pod): number =>
     Math.max(laterStartMs, startLimitMs(pod, consumer.before?.startMs ?? 0));

@@ -65,7 +65,7 @@ export async function planRevocation(
   const recipients = await recipientsOfKeys(context, { path, keys });
   const activity = `revoking the old credential of ${target}`;
   assertNoRefusal([checkPasswordsSet(context, { target, path }, metadata)], activity);
-  const dependents = await findDependents(context, { target, path, metadata }, keys);
+  const dependents = await findDependents(context, target, { path, metadata }, keys);
   const delivery = await planDelivery(
     context,
     { ...recipients, others: [...(recipients.others ?? []), ...dependents] },
@@ -105,11 +105,8 @@ export async function planRevocation(
 /** A key that is known to have been written since the rotation doesn't have the old credential any more. */
 async function findDependents(
   context: PlanContext,
-  {
-    target,
-    path,
-    metadata,
-  }: { readonly target: string; readonly path: VaultPath; readonly metadata: SecretMetadata },
+  target: string,
+  { path, metadata }: { readonly path: VaultPath; readonly metadata: SecretMetadata },
   keys: readonly KeyName[],
 ): Promise<readonly OtherHolder[]> {
   const history = historyOf(metadata);

@@ -151,5 +151,5 @@ async function renewDatabaseBaselines(
   const users = await recordDatabaseBaselines(context, 'all');
   if (restores === undefined || users.length === 0) return users;
   const metadata = await context.vault.metadata(path, context.within(10_000));
-  return withRestoredBaselines(context, users, { path, metadata, restores });
+  return withRestoredBaselines(context, users, { path, metadata }, restores);
 }

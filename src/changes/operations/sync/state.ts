@@ -1,17 +1,9 @@
 /** The journal state of a sync. */
 
 import { z } from 'zod';
-import {
-  KeyName,
-  QualifiedNamespace,
-  ResourceName,
-  RoleName,
-  VaultMount,
-  VaultPath,
-} from '../../../core/names/names.ts';
-import { workloadKinds } from '../../../core/ports/workloads.ts';
-import { StoredReason } from '../../../core/reasons/reason.ts';
-import { deliveryFields, OtherHolder } from '../../delivery/state.ts';
+import { KeyName, RoleName, VaultMount, VaultPath } from '../../../core/names/names.ts';
+import type { WorkloadName } from '../../../core/ports/workloads.ts';
+import { ConsumerProgress, deliveryFields, OtherHolder } from '../../delivery/state.ts';
 
 export const SyncState = z.strictObject({
   target: z.string(),
@@ -42,16 +34,7 @@ export const SyncState = z.strictObject({
   /** Workloads for which the bot can't tell which version they run. Read them with `unknownWorkloadsOf`. */
   unknown: z.array(z.string()),
   /** The workloads that need no restart. One that turns out not to work gets a reason. */
-  kept: z
-    .array(
-      z.strictObject({
-        kind: z.enum(workloadKinds),
-        namespace: QualifiedNamespace,
-        name: ResourceName,
-        reason: StoredReason,
-      }),
-    )
-    .optional(),
+  kept: z.array(ConsumerProgress.pick({ kind: true, namespace: true, name: true, reason: true })).optional(),
   /** The paths that the bot can't name. They aren't in `others`, so that the versions of the other paths are recorded. */
   unsupported: z.array(OtherHolder).optional(),
   /** Set if it delivers a copy of a value whose leak is open. It only colours the result, so 0.7.0 may ignore it. */
@@ -66,13 +49,11 @@ export const SyncState = z.strictObject({
 
 export type SyncState = z.infer<typeof SyncState>;
 
-type UnknownWorkload = Pick<NonNullable<SyncState['kept']>[number], 'kind' | 'namespace' | 'name'>;
-
 /** Releases store each of these workloads as one string: `Deployment media/jellyfin`. */
-export function unknownWorkloadsOf({ unknown }: SyncState): readonly UnknownWorkload[] {
+export function unknownWorkloadsOf({ unknown }: SyncState): readonly WorkloadName[] {
   return unknown.map((stored) => {
     const [kind, namespace, name] = stored.split(/[ /]/);
-    return { kind, namespace, name } as UnknownWorkload;
+    return { kind, namespace, name } as WorkloadName;
   });
 }
 

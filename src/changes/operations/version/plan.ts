@@ -165,7 +165,7 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
     write: { state: 'waiting' as const },
     ...delivery,
     ...(restores !== undefined && {
-      databaseUsers: withRestoredBaselines(context, delivery.databaseUsers, { path, metadata, restores }),
+      databaseUsers: withRestoredBaselines(context, delivery.databaseUsers, { path, metadata }, restores),
     }),
     ...planLoginChecks(context, { ...source, destroysPrevious }),
     destroysPrevious: destroysPrevious || undefined,

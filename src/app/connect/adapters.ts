@@ -100,16 +100,9 @@ function readCa(file: string): string {
 }
 
 /** Opens the bot's own cluster for the main mount, and starts filling the caches. Throws config-invalid. */
-export function openKubernetes(
-  options: StartOptions,
-  replication?: VaultAdapter['replication'],
-): Promise<KubernetesAdapter> {
+export function openKubernetes(options: StartOptions): Promise<KubernetesAdapter> {
   const { vault } = options.loaded.configuration;
-  return connectKubernetes({
-    ...clusterOptions(options),
-    vault: identityOf(vault, vault.mount),
-    replication,
-  });
+  return connectKubernetes({ ...clusterOptions(options), vault: identityOf(vault, vault.mount) });
 }
 
 /** The options for a remote cluster, or for the bot's own if `remote` is undefined. */
@@ -157,16 +150,8 @@ export function identityOf({ address, knownAs, namespace }: VaultSection, mount:
 
 function clusterAccess(kubernetes: Configuration['kubernetes'] | ClusterEntry): ClusterAccess {
   const { kubeconfig, context, server, tokenFile, caFile } = kubernetes;
-  if (kubeconfig !== undefined) {
-    return { how: 'kubeconfig', file: kubeconfig, context };
-  }
-  if (server === undefined) return { how: 'in-cluster' };
-  return {
-    how: 'server',
-    server,
-    tokenFile,
-    caFile,
-  };
+  if (kubeconfig !== undefined) return { how: 'kubeconfig', file: kubeconfig, context };
+  return server === undefined ? { how: 'in-cluster' } : { how: 'server', server, tokenFile, caFile };
 }
 
 /** Opens an entry of `vaults`, or the main Vault if `other` is undefined. Makes no call yet. Throws config-invalid. */

@@ -70,7 +70,10 @@ export function createDoctorChecks(
       ? []
       : [
           createSlackDoctorCheck({
-            ...readTokens(loaded, configuration.slack),
+            mode: configuration.slack.mode,
+            botToken: readToken(loaded, configuration.slack.botToken),
+            appToken: readToken(loaded, configuration.slack.appToken),
+            slackApiUrl: configuration.slack.apiUrl,
             fetch: slackProxyOptions(proxyFor(loaded, 'slack')).fetch,
             people: configuredPeople(loaded),
             log,
@@ -128,27 +131,13 @@ function singleClusterChecks(
   ];
 }
 
-type SlackConfiguration = NonNullable<LoadedConfiguration['configuration']['slack']>;
-
-function readTokens(
-  { secret }: LoadedConfiguration,
-  { mode, botToken, appToken, apiUrl }: SlackConfiguration,
-) {
-  const read = (source: SecretSource | undefined): string | undefined => {
-    try {
-      const text = source === undefined ? '' : secret(source)();
-      return text === '' ? undefined : text;
-    } catch {
-      // The configuration check reports the unreadable token.
-      return undefined;
-    }
-  };
-  return {
-    mode,
-    botToken: read(botToken),
-    appToken: read(appToken),
-    slackApiUrl: apiUrl,
-  };
+function readToken({ secret }: LoadedConfiguration, source: SecretSource | undefined): string | undefined {
+  try {
+    return source === undefined ? undefined : secret(source)() || undefined;
+  } catch {
+    // The configuration check reports the unreadable token.
+    return undefined;
+  }
 }
 
 /** Maps each Slack user ID in `groups` and `grants` to a configuration key that lists it, such as `grants[0]`. */

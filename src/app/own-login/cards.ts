@@ -14,7 +14,7 @@ import { quoteForShell } from '../../interfaces/terminal/shell-commands.ts';
 import { type Assumptions, describeLimits, describeVault, nameOfStore } from '../read-only/answers.ts';
 import type { WayBack } from './check-plan.ts';
 
-type Typed = Pick<DispatchRequest, 'command' | 'rawArgs'>;
+export type TypedRequest = Pick<DispatchRequest, 'command' | 'rawArgs'>;
 
 export interface CheckedPlan {
   readonly steps: readonly PlanStep[];
@@ -51,7 +51,7 @@ export function withAccess(card: Card, assumed: Assumptions, isAsked: boolean): 
 
 /** Adds the lines that only apply to this mode. */
 export function describeOwnPlan(
-  request: Typed,
+  request: TypedRequest,
   { steps, wayBack, tokenExpires, ...mode }: CheckedPlan,
 ): readonly Text[] {
   const { rereads, every = 'never' } = request.rawArgs;
@@ -72,7 +72,7 @@ export function describeOwnPlan(
 }
 
 function describeWayBack(
-  { command }: Typed,
+  { command }: TypedRequest,
   { version, isPermitted }: WayBack,
   { isGuided, keepsNewValue }: Pick<CheckedPlan, 'isGuided' | 'keepsNewValue'>,
 ): string {
@@ -95,7 +95,7 @@ export function withAssumptionFirst(card: Card, assumption: KeyAssumption | unde
   return { ...card, lines: [...(assumption?.lines ?? []), ...(card.lines ?? [])] };
 }
 
-export function guidedPlan({ rawArgs }: Typed, card: Card): Card {
+export function guidedPlan({ rawArgs }: TypedRequest, card: Card): Card {
   return {
     ...card,
     title: `Plan for ${String(rawArgs['target'] ?? 'the leak')}`,
@@ -174,12 +174,12 @@ function withoutLogin(server: string): string {
   return pathname === '/' ? origin : `${origin}${pathname}`;
 }
 
-export function refusedAnswer(request: Typed, error: ChatelaineError): CommandReply {
+export function refusedAnswer(request: TypedRequest, error: ChatelaineError): CommandReply {
   const { requestId: _id, ...card } = refusedCard(request, error, '');
   return { card, facts: () => errorFacts(error) };
 }
 
-export function declinedAnswer({ command, rawArgs }: Typed): CommandReply {
+export function declinedAnswer({ command, rawArgs }: TypedRequest): CommandReply {
   return { card: { state: 'info', title: command.notDone(String(rawArgs['target'])) } };
 }
 
@@ -195,7 +195,7 @@ export function stoppedEarly(): ChatelaineError {
 }
 
 /** The engine's own message promises that a bot pod will finish the work. */
-export function interruptedAnswer({ command, rawArgs }: Typed, hasWritten: boolean): CommandReply {
+export function interruptedAnswer({ command, rawArgs }: TypedRequest, hasWritten: boolean): CommandReply {
   const target = String(rawArgs['target']);
   const [status, sync, undo] = [
     suggest('secret status', { target }),

@@ -6,10 +6,10 @@ import { isRecoverable } from '../../core/async/interruption.ts';
 import { ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { isPasswordLike } from '../../core/value-shapes.ts';
-import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 import { typedCommand } from '../../interfaces/dispatcher/help.ts';
 import { quoteForShell, splitMarkup } from '../../interfaces/terminal/shell-commands.ts';
 import { installedCli, releaseName } from '../../setup/release.ts';
+import type { TypedRequest } from './cards.ts';
 
 export interface BotSearch {
   readonly surveyor: Pick<Surveyor, 'installedBot'>;
@@ -20,23 +20,16 @@ export interface BotSearch {
 
 const activity = 'looking for an installed bot';
 
-type Typed = Pick<DispatchRequest, 'command' | 'rawArgs'>;
-
 /** Also throws if the cluster doesn't say. */
 export async function assertNoBot(
   { surveyor, context, clusterFlags }: BotSearch,
-  request: Typed,
+  request: TypedRequest,
   call: Call,
 ): Promise<void> {
   const bot = await surveyor.installedBot(call).catch((error: unknown) => {
     if (!isRecoverable(error, call)) throw error;
     const problem = `Chatelaine can’t tell whether a bot manages the context ${context}, because ${error.problem}`;
-    throw errorBeforeChange({
-      code: error.code,
-      activity,
-      problem,
-      next: error.next,
-    });
+    throw errorBeforeChange({ code: error.code, activity, problem, next: error.next });
   });
   if (bot === undefined) return;
   const { account, deployment } = bot;
@@ -58,7 +51,7 @@ export async function assertNoBot(
 }
 
 /** The pod can't read the user's file, so the value goes through standard input. */
-function inPod(cli: string, { command, rawArgs }: Typed, more: readonly string[]): string {
+function inPod(cli: string, { command, rawArgs }: TypedRequest, more: readonly string[]): string {
   const { plan: _plan, ownLogin: _ownLogin, fromFile, ...args } = rawArgs;
   const { line } = typedCommand(command, fromFile === undefined ? args : { ...args, fromFile: '-' });
   const redirect = fromFile === undefined ? [] : ['< FILE'];

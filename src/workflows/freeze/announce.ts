@@ -5,7 +5,7 @@ import { fallBackTo } from '../../core/async/interruption.ts';
 import { waitUntil } from '../../core/async/poll.ts';
 import type { Card } from '../../core/cards/card.ts';
 import type { Clock } from '../../core/clock.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import type { ReplyTarget, Surface } from '../../core/ports/surface.ts';
 import type { Role } from '../../engine/leader-election.ts';
@@ -97,10 +97,5 @@ function endedCard(frozen: FreezeStatus, key: string): Card {
   return thawedCard(thawed);
 }
 
-/**
- * Ignores Slack's refusal to edit a message. Someone may have deleted it, which must not block the other
- * announcements.
- */
-function ignoreRefusal(error: unknown): void {
-  if (!isKnownError(error, 'slack-refused')) throw error;
-}
+/** Someone may have deleted the message to edit, which must not block the other announcements. */
+const ignoreRefusal = fallBackOn(['slack-refused'], undefined);

@@ -119,12 +119,7 @@ function rotateStages(
     const command = (properties: readonly KeyName[]): BotCommand =>
       // Use the name that the user typed, so that the button rotates the secret in every cluster.
       context.formatCommand({ ...withoutConfirm, properties });
-    return askAboutKeys(inStage, secret, error, {
-      keys,
-      path,
-      recipeOptions: request.recipeOptions,
-      command,
-    });
+    return askAboutKeys(inStage, secret, error, { ...request, keys, command });
   });
 }
 

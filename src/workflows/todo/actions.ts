@@ -18,6 +18,18 @@ interface NextStep {
   action(item: WorkItem, name?: string): Action;
 }
 
+/** For a command that only takes the item's secret. The button's label is `verb`, followed by that secret. */
+function stepOnSecret(
+  permission: Permission,
+  verb: string,
+  name: 'secret sync' | 'secret status' | 'secret new',
+): NextStep {
+  return {
+    permission,
+    action: ({ target }) => ({ label: `${verb} ${target}`, command: botCommand(name, { target }) }),
+  };
+}
+
 const nextSteps: Readonly<Record<WorkItem['next'], NextStep>> = {
   revoke: {
     permission: 'set',
@@ -40,10 +52,7 @@ const nextSteps: Readonly<Record<WorkItem['next'], NextStep>> = {
       command: botCommand('secret rotate', argumentsToReplace(item)),
     }),
   },
-  sync: {
-    permission: 'sync',
-    action: ({ target }) => ({ label: `Sync ${target}`, command: botCommand('secret sync', { target }) }),
-  },
+  sync: stepOnSecret('sync', 'Sync', 'secret sync'),
   delete: {
     permission: 'rotate',
     action: ({ target }) => ({
@@ -69,13 +78,7 @@ const nextSteps: Readonly<Record<WorkItem['next'], NextStep>> = {
       command: botCommand('secret leaked', { scopes: [target], replaced: true }),
     }),
   },
-  inspect: {
-    permission: 'read',
-    action: ({ target }) => ({
-      label: `Diagnose ${target}`,
-      command: botCommand('secret status', { target }),
-    }),
-  },
+  inspect: stepOnSecret('read', 'Diagnose', 'secret status'),
 };
 
 const revokeAtIssuer: NextStep = {
@@ -94,21 +97,9 @@ const confirmUnused: NextStep = {
   }),
 };
 
-const provideMissing: NextStep = {
-  permission: 'rotate',
-  action: ({ target }) => ({
-    label: `Provide the values of ${target}`,
-    command: botCommand('secret new', { target }),
-  }),
-};
+const provideMissing = stepOnSecret('rotate', 'Provide the values of', 'secret new');
 
-const recoverLost: NextStep = {
-  permission: 'read',
-  action: ({ target }) => ({
-    label: `Show how to recover ${target}`,
-    command: botCommand('secret status', { target }),
-  }),
-};
+const recoverLost = stepOnSecret('read', 'Show how to recover', 'secret status');
 
 const undo: NextStep = {
   permission: 'rotate',

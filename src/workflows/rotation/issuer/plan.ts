@@ -97,15 +97,8 @@ async function chooseEntry(context: PlanContext, { secret, keys }: RotationReque
   const wanted = keys.length > 0 ? keys : secretKeysAmong(await vault.metadata(path, call), existing);
   if (wanted.every((key) => own.includes(key))) return entry;
   // This throws if the request names no key, or an unknown one.
-  chooseKeys({
-    secret,
-    keys,
-    existing,
-    where: `${vault.mount}/${path}`,
-    mount: vault.mount,
-    action: 'rotate',
-    actor,
-  });
+  const { mount } = vault;
+  chooseKeys({ secret, keys, existing, where: `${mount}/${path}`, mount, action: 'rotate', actor });
   throw new RefusalError({ code: 'managed-by-issuer', target, key: secretKey, issuer }, `rotating ${target}`);
 }
 

@@ -1,6 +1,6 @@
 /** The interface that each kind of rotation implements. The kinds are listed in kinds.ts. */
 
-import type { z } from 'zod';
+import { z } from 'zod';
 import type { DeliveringOperation, SingleDeliverySchema } from '../../../changes/delivery/deliveries.ts';
 import { deliveryInventory } from '../../../changes/delivery/inventory.ts';
 import type { DeliveryChoices } from '../../../changes/delivery/plan/choices.ts';
@@ -21,7 +21,7 @@ import type { Secret } from '../../../engine/permissions/visible-secrets.ts';
 import type { Attendance } from '../../../keys/answer/answer.ts';
 import type { RotationLocation } from '../../../keys/metadata/locations.ts';
 import type { WorkerPort } from '../../../keys/selection/issuer-entries.ts';
-import type { Alphabet, ValueKind } from '../../../keys/values/generate.ts';
+import { alphabets, valueKinds } from '../../../keys/values/generate.ts';
 import type { CredentialRotationState } from '../issuer/state.ts';
 import { type BatchReason, describeUnverified } from './batch-reasons.ts';
 
@@ -57,11 +57,13 @@ export interface RotationRequest
 }
 
 /** The format that the user chose for a generated value. An option that wasn't given is absent. */
-export interface RecipeOptions {
-  readonly kind?: ValueKind;
-  readonly length?: number;
-  readonly alphabet?: Alphabet;
-}
+export const RecipeOptions = z.strictObject({
+  kind: z.enum(valueKinds).optional(),
+  length: z.int().optional(),
+  alphabet: z.enum(alphabets).optional(),
+});
+
+export type RecipeOptions = z.infer<typeof RecipeOptions>;
 
 export interface RotationDefinition<Schema extends z.ZodObject> {
   /**

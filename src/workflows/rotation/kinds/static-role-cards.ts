@@ -50,20 +50,16 @@ function workingWording({ target, user, consumers }: StaticRoleState): DeliveryW
 }
 
 function notRotated({ target, role, path, rotation }: StaticRoleState, error: StopReason): Conclusion {
-  if (rotation.state === 'waiting') {
-    return {
-      state: 'failure',
-      title: `The database password for ${target} was not rotated`,
-      lines: errorLines(error),
-    };
-  }
+  const lines = errorLines(error);
+  if (rotation.state === 'waiting')
+    return { state: 'failure', title: `The database password for ${target} was not rotated`, lines };
   // This is the idle role of a user pair. No app uses it, so the only concern is that the old password may still
   // work.
   if (path !== undefined) {
     return {
       state: 'warning',
       title: `The old database password for ${target} may still work`,
-      lines: errorLines(error),
+      lines,
       actions: [
         { label: 'Revoke again', command: botCommand('secret rotate', { target, properties: [role.name] }) },
       ],
@@ -72,7 +68,7 @@ function notRotated({ target, role, path, rotation }: StaticRoleState, error: St
   return {
     state: 'warning',
     title: `The database password for ${target} may have changed`,
-    lines: errorLines(error),
+    lines,
     actions: [{ label: 'Rotate again', command: botCommand('secret rotate', { target }) }],
   };
 }

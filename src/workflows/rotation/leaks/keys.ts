@@ -7,7 +7,7 @@ import {
   amendError,
   type ChatelaineError,
   errorBeforeChange,
-  isKnownError,
+  fallBackOn,
 } from '../../../core/errors.ts';
 import { KeyName, Namespace, type VaultPath } from '../../../core/names/names.ts';
 import { listKeys } from '../../../core/text.ts';
@@ -171,12 +171,8 @@ async function listKeysOf(
   { vault, call }: RequestContext,
   path: VaultPath,
 ): Promise<readonly KeyName[] | undefined> {
-  try {
-    return findLeaves(await existingKeys(vault, path, call)).names;
-  } catch (error) {
-    if (!isKnownError(error, 'vault-denied')) throw error;
-    return undefined;
-  }
+  const tree = await existingKeys(vault, path, call).catch(fallBackOn(['vault-denied'], undefined));
+  return tree && findLeaves(tree).names;
 }
 
 /** Throws no-such-property unless each key is in a scope, and each scope has one of the keys. */

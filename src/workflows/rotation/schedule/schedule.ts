@@ -195,15 +195,12 @@ async function runBatch(
   reported: ReportedProblems,
 ): Promise<ScheduledOutcome> {
   const { settings, clock } = context;
-  const all = due.map(({ role, ...each }) =>
-    role === undefined
-      ? {
-          path: VaultPath.parse(each.path),
-          target: preferredReader(each),
-          key: KeyName.parse(each.key),
-        }
-      : { role, target: preferredReader(each) },
-  );
+  const all = due.map(({ role, ...each }) => {
+    const target = preferredReader(each);
+    return role
+      ? { role, target }
+      : { path: VaultPath.parse(each.path), target, key: KeyName.parse(each.key) };
+  });
   const state = scheduledBatchState(all, { since: new Date(clock.now()).toISOString(), settings }, context);
   const planning = { ...context, ...planContextOf(context, settings), losses: shareLosses(context) };
   // Unlike a command, the schedule doesn't start without the record of lost data.

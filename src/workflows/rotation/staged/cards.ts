@@ -132,13 +132,9 @@ function stepsOfStage(
       JSON.stringify(step.text).includes(cluster) ? step : { ...step, text: withCluster(stage, step.text) },
     );
   }
-  const isWaiting = phase === 'working';
-  return [
-    {
-      text: `${stage.target}: ${isWaiting ? 'waiting for its turn' : 'not started'}`,
-      state: isWaiting ? 'waiting' : 'skipped',
-    },
-  ];
+  return phase === 'working'
+    ? [{ text: `${stage.target}: waiting for its turn`, state: 'waiting' }]
+    : [{ text: `${stage.target}: not started`, state: 'skipped' }];
 }
 
 function withCluster({ target }: StoredStage, text: Text): Text {

@@ -62,14 +62,8 @@ export async function startStaged(
   const parts = stages.flatMap(({ target, view }, index) =>
     plans[index] ? { ...plans[index], target, view } : [],
   );
-  return {
-    operationCard: await start(
-      { ...context, outline: { parts } },
-      staged,
-      state,
-      stageLocks(context.vault, first.target, work),
-    ),
-  };
+  const locks = stageLocks(context.vault, first.target, work);
+  return { operationCard: await start({ ...context, outline: { parts } }, staged, state, locks) };
 }
 
 /**

@@ -12,8 +12,8 @@ import { KeyName, VaultPath } from '../../../core/names/names.ts';
 import { ViewName } from '../../../core/ports/fleet.ts';
 import { storedLike } from '../../../engine/records/stored-names.ts';
 import { rotationLocations } from '../../../keys/metadata/locations.ts';
-import { alphabets, valueKinds } from '../../../keys/values/generate.ts';
 import { BatchState } from '../batch/state.ts';
+import { RecipeOptions } from '../kinds/definition.ts';
 import { rotationOperations } from '../kinds/kinds.ts';
 
 /**
@@ -27,13 +27,7 @@ export const StagedRequest = z.strictObject({
   deleteLeaked: z.boolean().optional(),
   properties: z.array(KeyName).default([]),
   path: VaultPath.optional(),
-  recipeOptions: z
-    .strictObject({
-      kind: z.enum(valueKinds).optional(),
-      length: z.int().optional(),
-      alphabet: z.enum(alphabets).optional(),
-    })
-    .optional(),
+  recipeOptions: RecipeOptions.optional(),
   location: z.enum(rotationLocations).optional(),
   overlap: z.boolean().optional(),
   reason: z.string().optional(),

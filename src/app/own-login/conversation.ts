@@ -230,12 +230,8 @@ async function askAboutPlan(
   if (action === undefined) return declinedAnswer(request);
   if (action.command.args['plan'] !== id) return follow(conversation, request, action);
   const isAsTyped = action.confirms && !isPreview(answer);
-  return runPlan(
-    conversation,
-    request,
-    isAsTyped ? boundTo(request, id) : requestOf(conversation, request, action),
-    card,
-  );
+  const confirmed = isAsTyped ? boundTo(request, id) : requestOf(conversation, request, action);
+  return runPlan(conversation, request, confirmed, card);
 }
 
 /** `--rereads` has already answered the question that the other buttons ask. */

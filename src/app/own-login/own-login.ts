@@ -39,14 +39,8 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
   const fromFiles = new Map<string, FileValue>();
   for (const [key, file] of options.files ?? []) fromFiles.set(key, await options.readValueFile(file, call));
   const gate = new WriteGate();
-  const {
-    loaded,
-    own,
-    surveyor,
-    network,
-    token = '',
-    assumed,
-  } = await openOwnAccess(options, { mayWrite: gate.mayWrite, storeAddress });
+  const access = await openOwnAccess(options, { mayWrite: gate.mayWrite, storeAddress });
+  const { loaded, own, surveyor, network, token = '', assumed } = access;
   const { context } = assumed;
   const search = {
     surveyor,

@@ -22,7 +22,7 @@ import { readOwnAddress, readOwnSetting, readOwnToken } from '../connect/vault-c
 import { findInstallation } from '../features.ts';
 import { isForOwnLogin } from '../own-login/supported.ts';
 import { type Assumptions, withAssumptions } from './answers.ts';
-import { discover, needsReads } from './discover.ts';
+import { discover, needsReads, type OwnVault } from './discover.ts';
 import { prepareNetwork } from './network.ts';
 
 export interface ReadOnlyOptions
@@ -63,11 +63,6 @@ export async function openReadOnlyMode(
   };
 }
 
-interface Writing {
-  readonly mayWrite: () => boolean;
-  readonly storeAddress: string | undefined;
-}
-
 interface OpenedAccess extends Pick<StartOptions, 'loaded'> {
   readonly own: OwnAccess;
   readonly surveyor: Surveyor;
@@ -79,7 +74,7 @@ interface OpenedAccess extends Pick<StartOptions, 'loaded'> {
 /** The connection to the cluster closes with the runner that gets `own`. Throws config-invalid and cluster errors. */
 export async function openOwnAccess(
   options: ReadOnlyOptions,
-  { mayWrite, storeAddress }: Partial<Writing> = {},
+  { mayWrite, storeAddress }: Pick<OwnAccess, 'mayWrite'> & Pick<OwnVault, 'storeAddress'> = {},
 ): Promise<OpenedAccess> {
   const { env, cluster, command, signal } = options;
   const address = readAddress(env);

@@ -1,6 +1,5 @@
 /** Builds the background tasks: the trunk's own, and those of the features. */
 
-import type { KubernetesAdapter } from '../../adapters/cluster/connect.ts';
 import { type DailyTestOptions, dailyLoginTestLoops } from '../../changes/login-checks/daily.ts';
 import {
   credentialDeletionLoops,
@@ -11,9 +10,7 @@ import type { Actor } from '../../core/names/names.ts';
 import { viewOfMount } from '../../core/ports/fleet.ts';
 import type { ThreadedSurface } from '../../core/ports/surface.ts';
 import type { Loop } from '../../engine/loops.ts';
-import type { View } from '../../engine/operation.ts';
 import { type AlertChannel, identifyMount, type TaskContext, type Watcher } from '../../features/tasks.ts';
-import type { Dispatcher } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 import { metadataCacheOf } from '../../keys/catalog/metadata-cache.ts';
 import { mentionedUsers, usersWith } from '../../setup/config/load.ts';
 import { Configuration } from '../../setup/config/schema/schema.ts';
@@ -24,19 +21,13 @@ import { secretsAwaitingValues } from '../../workflows/proposals/stored-proposal
 import { WorkCount, workReadings } from '../../workflows/todo/count.ts';
 import { type ErasureOptions, watchErasedRecords } from '../../workflows/todo/erased-records.ts';
 import { readUnexpectedFailures } from '../../workflows/todo/read.ts';
+import type { Parts } from '../assemble.ts';
 import type { StartOptions } from '../connect/adapters.ts';
 import { featureParts, features } from '../features.ts';
 import { NewEntryWatch } from './new-entries/watch.ts';
 import { startWatch, type Watch } from './run.ts';
 import { scheduleLoops } from './schedule.ts';
 import { type WelcomeOptions, welcomeAdmins } from './welcome.ts';
-
-interface WatchParts extends Pick<TaskContext, 'operations' | 'gitops' | 'records' | 'freezes'> {
-  readonly dispatcher: Dispatcher;
-  readonly kubernetes: KubernetesAdapter;
-  readonly owner: string;
-  readonly home: View;
-}
 
 interface Surfaces extends Pick<TaskContext, 'cards' | 'refreshHomes'> {
   readonly isConnected: () => boolean;
@@ -51,7 +42,7 @@ const leaderlessGraceMs = 60_000;
 
 export function startConfiguredWatch(
   { loaded, clock, log }: StartOptions,
-  parts: WatchParts,
+  parts: Parts,
   surfaces: Surfaces,
 ): Watch {
   const { configuration } = loaded;

@@ -6,24 +6,20 @@ import { doctor } from '../../../commands/vault/doctor/doctor.ts';
 import type { Call } from '../../core/async/call.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card } from '../../core/cards/card.ts';
-import type { Clock } from '../../core/clock.ts';
-import type { Log } from '../../core/log.ts';
 import type { Actor } from '../../core/names/names.ts';
 import type { Surface } from '../../core/ports/surface.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
-import type { RecordKind, RecordStore } from '../../engine/records/records.ts';
+import type { RecordKind } from '../../engine/records/records.ts';
+import type { TaskContext } from '../../features/tasks.ts';
 import type { Dispatcher } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 
-export interface WelcomeOptions {
+export interface WelcomeOptions extends Pick<TaskContext, 'records' | 'clock' | 'log'> {
   readonly users: readonly string[];
   readonly checkMember: (user: string) => Promise<Actor>;
   /** Whether the bot has finished starting. Until then, the doctor would report passing problems. */
   readonly isReady: () => boolean;
   readonly dispatcher: Pick<Dispatcher, 'run'>;
   readonly surface: Surface;
-  readonly records: RecordStore;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 /** The Slack users who have been greeted. */

@@ -1,9 +1,9 @@
 /** Selects the freezes that a user may see. A freeze's scope names secrets, and its reason may describe a leak. */
 
 import { isKnownError } from '../../core/errors.ts';
-import type { Actor, QualifiedNamespace, VaultPath } from '../../core/names/names.ts';
+import type { QualifiedNamespace, VaultPath } from '../../core/names/names.ts';
 import { count, plural } from '../../core/text.ts';
-import type { Fleet } from '../../engine/operation.ts';
+import type { RequestContext } from '../../engine/operation.ts';
 import {
   blocksAnyOf,
   enforcedScope,
@@ -11,23 +11,15 @@ import {
   type FreezeScope,
   scopeParts,
 } from '../../engine/permissions/freeze-scope.ts';
-import type { Permissions } from '../../engine/permissions/permissions.ts';
-import { type Secrets, secretsIn } from '../../engine/permissions/visible-secrets.ts';
+import { secretsIn } from '../../engine/permissions/visible-secrets.ts';
 import { mountViews } from '../../engine/views.ts';
 import type { Freeze } from './state.ts';
 import { freezableNames } from './touched-clusters.ts';
 
-export interface FreezeViewer {
-  readonly actor: Actor;
-  readonly fleet: Fleet;
-}
+export type FreezeViewer = Pick<RequestContext, 'actor' | 'fleet'>;
 
 /** The viewer's permissions and secrets in one Vault mount. */
-interface MountViewer {
-  readonly actor: Actor;
-  readonly permissions: Permissions;
-  readonly secrets: Pick<Secrets, 'all'>;
-}
+type MountViewer = Pick<RequestContext, 'actor' | 'permissions' | 'secrets'>;
 
 /**
  * Returns a test for whether the viewer may see a freeze. They may if it freezes everything, if one of their grants

@@ -8,17 +8,13 @@ import { ChatelaineError } from '../../core/errors.ts';
 import { otherVaultName, shownVaultName } from '../../core/ports/fleet.ts';
 import { findingId } from '../../engine/gate.ts';
 import type { CreateDataCheck, View } from '../../engine/operation.ts';
-import type { RecordStore } from '../../engine/records/records.ts';
 import { mountViews } from '../../engine/views.ts';
 import { confirmDataCommand } from './cards.ts';
-import { type DataMount, DataObserver } from './observe.ts';
+import { type DataMount, DataObserver, type DataSources } from './observe.ts';
 import { lossId, readConfirmation } from './open-losses.ts';
 import { type DataState, dataRecord, findOpenLoss, stateOfRecord } from './record.ts';
 
-interface HoldOptions {
-  readonly records: RecordStore;
-  readonly clock: Clock;
-}
+type HoldOptions = Pick<DataSources, 'records' | 'clock'>;
 
 /** How long a read of the stored incident, and an answer from Vault, are relied on. */
 const trustMs = { record: 1_000, probe: 30_000 };

@@ -6,7 +6,7 @@ import type { GitHost } from '../../core/ports/git-host.ts';
 import { userProvidedNames } from '../../keys/values/sources.ts';
 import { assertNotPublished, type PublicText } from './leak-check.ts';
 import type { ProposalRecord } from './proposal.ts';
-import type { ProposalServices } from './services.ts';
+import type { ProposalContext } from './services.ts';
 import { isInMount, targetInView } from './views.ts';
 
 /**
@@ -14,10 +14,7 @@ import { isInMount, targetInView } from './views.ts';
  * be read. Without them, the bot would accept a value that appears in a proposal's public text.
  */
 export async function approvedValues(
-  {
-    gitops,
-    gitHost,
-  }: { readonly gitops?: Pick<ProposalServices, 'proposals' | 'view' | 'fleet'>; readonly gitHost?: GitHost },
+  { gitops, gitHost }: Pick<ProposalContext, 'gitops' | 'gitHost'>,
   call: Call,
 ): Promise<readonly ApprovedKeys[]> {
   if (gitops === undefined || gitHost === undefined) return [];

@@ -10,15 +10,13 @@ import type { StepContext } from '../../engine/operation.ts';
 import { generatedSources, keyNamesOf, locationsOf } from '../../keys/values/sources.ts';
 import { ProposalRecord } from './proposal.ts';
 
+type Proposed = Pick<ProposalRecord, 'progress' | 'object' | 'path'>;
+
 /**
  * Lists the secrets, namespaces, Vault path and database that a proposal changes. If any of them is frozen, the
  * proposal's operations can't start or make changes.
  */
-export function touchedByProposal({
-  progress,
-  object,
-  path,
-}: Pick<ProposalRecord, 'progress' | 'object' | 'path'>): readonly string[] {
+export function touchedByProposal({ progress, object, path }: Proposed): readonly string[] {
   const { target, database, sharedWith = [] } = progress;
   return [
     target,
@@ -40,10 +38,7 @@ export function checkProposer({
   state: { object, path, progress },
   permissions,
   actor,
-}: Pick<
-  StepContext<Pick<ProposalRecord, 'object' | 'path' | 'progress'>>,
-  'state' | 'permissions' | 'actor'
->): void {
+}: Pick<StepContext<Proposed>, 'state' | 'permissions' | 'actor'>): void {
   const permission = progress.change === 'remove' ? 'remove' : 'propose';
   permissions.require(actor, permission, { namespace: object.namespace, path });
   if (progress.database !== undefined)

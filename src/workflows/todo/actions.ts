@@ -154,19 +154,14 @@ function stepForKind({ kind, next, isByHand, needsUndo }: WorkItem): NextStep {
   return kind === 'old-credential' && next === 'revoke' && !isByHand ? revokeAtIssuer : nextSteps[next];
 }
 
-function argumentsToReplace(item: WorkItem): ReturnType<typeof argumentsOf> {
+type KeyArguments = Pick<SuggestedArguments<'secret set'>, 'target' | 'properties' | 'path'>;
+
+function argumentsToReplace(item: WorkItem): KeyArguments {
   return { ...argumentsOf(item), ...(item.dueKeys && { properties: item.dueKeys }) };
 }
 
-function argumentsOf({
-  target,
-  key,
-  idKey,
-  path,
-  role,
-  readers,
-  isOrphaned,
-}: WorkItem): Pick<SuggestedArguments<'secret set'>, 'target' | 'properties' | 'path'> {
+function argumentsOf(item: WorkItem): KeyArguments {
+  const { target, key, idKey, path, role, readers, isOrphaned } = item;
   const needsPath =
     isOrphaned ||
     (path !== undefined && role === undefined && readers.some((each) => pathsOf(each).length > 1));

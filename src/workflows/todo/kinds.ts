@@ -207,7 +207,7 @@ function findLeakedPassword({ role, leakedAt: date }: Subject): readonly WorkFin
 function describeLeak(what: string, item: LocatedFinding): Text {
   const { next, isReplaced, version, role, target, object, doubt, isOrphaned } = item;
   if (object !== undefined) return describeLeakedObject(object);
-  if (isOrphaned) return describeOrphanedLeak(what, { version, next });
+  if (isOrphaned) return describeOrphanedLeak(what, item);
   if (role !== undefined)
     return `Rotate the database password for ${target} (role ${role.name}): it has leaked.`;
   if (doubt !== undefined) return `The leaked value of ${what} (v${version}) ${whyItMayWork[doubt]}`;
@@ -238,10 +238,7 @@ function describeCopiedLeak(what: string, { next }: LocatedFinding): string {
   return `Replace ${what}: its path was moved or copied back after a leak, so the app may still have the revoked value. If it already has a new one, dismiss this item.`;
 }
 
-function describeOrphanedLeak(
-  what: string,
-  { version, next }: Pick<LocatedFinding, 'version' | 'next'>,
-): string {
+function describeOrphanedLeak(what: string, { version, next }: LocatedFinding): string {
   if (next === 'confirm')
     return `Where did ${what} go? Its leaked value was revoked, but never replaced. If the app was renamed or the value copied, set a new one there first.`;
   const [which, gone] =

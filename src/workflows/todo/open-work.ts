@@ -9,7 +9,6 @@ import { pathsOf, type Secret } from '../../engine/permissions/visible-secrets.t
 import type { RecordStore } from '../../engine/records/records.ts';
 import { mountViews } from '../../engine/views.ts';
 import type { MetadataCache } from '../../keys/catalog/metadata-cache.ts';
-import type { LeakedPathRecord } from '../../keys/records/leaked-objects.ts';
 import { leakedPathsOf } from '../../keys/records/leaked-paths.ts';
 import type { ProposalServices } from '../proposals/services.ts';
 import { findOrphanedRoles } from '../rotation/leaks/orphaned-roles.ts';
@@ -68,18 +67,11 @@ async function readCopies(
 ): Promise<Pick<WorkList, 'open' | 'dismissed'>> {
   const { records, secretSync, call } = context;
   const own: readonly (string | undefined)[] = pathsOf(secret);
-  const isAbout = ({
-    path,
-    target,
-  }: Pick<LeakedPathRecord, 'target'> & { path?: string | undefined }): boolean =>
+  const isAbout = ({ path, target }: { readonly path?: string; readonly target: string }): boolean =>
     own.includes(path) || target.endsWith(formatPlainName(secret));
   const { paths } = await readObjectWork(records, isAbout, call);
-  const { items, dismissed } = await readOrphanedWork(
-    leakedPathsOf(context, records),
-    paths,
-    secretSync,
-    call,
-  );
+  const leakedPaths = leakedPathsOf(context, records);
+  const { items, dismissed } = await readOrphanedWork(leakedPaths, paths, secretSync, call);
   const isOwnCopy = ({ isCopy, path }: WorkItem): boolean => isCopy === true && own.includes(path);
   return { open: items.filter(isOwnCopy), dismissed: dismissed.filter(isOwnCopy) };
 }

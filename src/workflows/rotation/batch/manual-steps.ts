@@ -7,12 +7,12 @@ import { commandExample } from '../../../core/cards/message.ts';
 import { vaultHint } from '../../../core/cards/shell-command.ts';
 import { isKnownError, isTransient } from '../../../core/errors.ts';
 import { formatObjectName, type KeyName, namespaceOf } from '../../../core/names/names.ts';
-import { shownVaultName } from '../../../core/ports/fleet.ts';
+import { shownVaultName, type Viewpoint } from '../../../core/ports/fleet.ts';
 import type { KeyTree, SecretMetadata } from '../../../core/ports/vault.ts';
 import type { ValueOrigin } from '../../../core/products/replacement.ts';
 import { quoteIfWord } from '../../../core/text.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
-import type { RequestContext } from '../../../engine/operation.ts';
+import type { Context, RequestContext } from '../../../engine/operation.ts';
 import { unsupportedPathLines } from '../../../engine/permissions/unsupported-paths.ts';
 import { isIssuedElsewhere, type KeyAnswer } from '../../../keys/answer/answer.ts';
 import type { ProtectionName } from '../../../keys/answer/protections.ts';
@@ -78,16 +78,9 @@ export function stepsForUnsupportedPaths(
  */
 export function stepsForDroppedKeys(
   { secretSync, vault }: Pick<RequestContext, 'secretSync' | 'vault'>,
-  { path, target }: PlannedPath,
-  {
-    metadata,
-    tree,
-    only,
-  }: {
-    readonly metadata: SecretMetadata;
-    readonly tree: KeyTree;
-    readonly only?: readonly KeyName[] | undefined;
-  },
+  { path, target, tree }: PlannedPath & { readonly tree: KeyTree },
+  metadata: SecretMetadata,
+  only: readonly KeyName[] | undefined,
 ): readonly PlannedManualStep[] {
   const existing = findLeaves(tree).names;
   const where = `${vault.mount}/${path}`;
@@ -124,10 +117,7 @@ export function stepsForMissingPath(
 }
 
 /** Explains why one secret can't be rotated. Rethrows an error that must stop the whole batch, such as an outage. */
-export function explainFailure(
-  context: Pick<RequestContext, 'call' | 'fleet' | 'view'>,
-  error: unknown,
-): string {
+export function explainFailure(context: Context, error: unknown): string {
   const isOutage: boolean = isTransient(error);
   if (isOutage || !isRecoverable(error, context.call)) throw error;
   const { problem, next } = error;
@@ -136,10 +126,7 @@ export function explainFailure(
 }
 
 /** The Vault that the commands in some advice are for. Undefined if there are none, or there is only one Vault. */
-export function vaultOfCommands(
-  { fleet, view }: Pick<RequestContext, 'fleet' | 'view'>,
-  advice: string,
-): string | undefined {
+export function vaultOfCommands({ fleet, view }: Viewpoint, advice: string): string | undefined {
   return hasVaultCommand(findShellCommands(advice)) ? shownVaultName(fleet, view.vault) : undefined;
 }
 

@@ -364,7 +364,7 @@ async function planPath(
         next,
       });
     }
-    if (isLeak) left.push(...stepsForDroppedKeys(context, { path, target }, { metadata, tree, only }));
+    if (isLeak) left.push(...stepsForDroppedKeys(context, secret, metadata, only));
     const groups = splitByIssuer(context, path, keys);
     const unformatted = found.answers.flatMap(({ key, format }) => (format === undefined ? key : []));
     const [first = { left: [] }, ...rest] = await Promise.all(

@@ -205,9 +205,7 @@ export type BatchState = z.infer<typeof BatchState>;
  * Returns the fields of a new batch that record the configured clusters. If the configuration lists none, it returns
  * no fields, because earlier releases reject a journal that has them.
  */
-export function clusterFields({
-  fleet,
-}: Pick<Viewpoint, 'fleet'>): Pick<BatchState, 'spansClusters' | 'clusters'> {
+export function clusterFields({ fleet }: Viewpoint): Pick<BatchState, 'spansClusters' | 'clusters'> {
   return fleet.home === undefined ? {} : { spansClusters: true, clusters: [...fleet.clusters] };
 }
 

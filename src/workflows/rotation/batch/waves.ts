@@ -28,10 +28,7 @@ export function nextWaveSize({ isLeak }: Pick<BatchState, 'isLeak'>, delivered: 
  * Returns the next waiting items from which a wave may be chosen. They are in one mount and one cluster, so that a
  * cluster never starts before an earlier one has finished.
  */
-export function candidatesForWave(
-  { rotations }: Pick<BatchState, 'rotations'>,
-  size: number,
-): readonly IndexedItem[] {
+export function candidatesForWave({ rotations }: BatchState, size: number): readonly IndexedItem[] {
   const candidates: IndexedItem[] = [];
   for (const [index, item] of rotations.entries()) {
     if (item.state !== 'waiting') continue;

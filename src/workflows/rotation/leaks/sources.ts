@@ -1,12 +1,9 @@
 /** Describes a path from which a leaked value was copied. */
 
-import type { KeyName, VaultPath } from '../../../core/names/names.ts';
-import type { ViewName } from '../../../core/ports/fleet.ts';
+import type { KeyName } from '../../../core/names/names.ts';
+import type { LeakedPath } from '../batch/state.ts';
 
-export interface Leak {
-  readonly path: VaultPath;
-  readonly target: string;
-  readonly view?: ViewName | undefined;
+export interface Leak extends LeakedPath {
   /** Absent if every key has leaked. */
   readonly keys?: readonly KeyName[] | undefined;
 }

@@ -1,12 +1,11 @@
 /** Gathers a month's scheduled rotations in one thread, so that a night without a problem adds nothing to the channel. */
 
 import { z } from 'zod';
-import type { Call } from '../../../core/async/call.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
-import type { Log } from '../../../core/log.ts';
 import { inRoutineThread, type MessageRef } from '../../../core/ports/surface.ts';
 import type { Operations } from '../../../engine/operation.ts';
-import type { RecordKind, RecordStore } from '../../../engine/records/records.ts';
+import type { RecordKind } from '../../../engine/records/records.ts';
+import type { ScheduleStore } from './reported.ts';
 
 /** The month's first successful result. */
 const Thread = z.strictObject({ month: z.string().max(7), message: z.record(z.string(), z.string()) });
@@ -17,11 +16,8 @@ export const monthlyThread: RecordKind<z.infer<typeof Thread>> = {
   replacesUnsigned: true,
 };
 
-interface ThreadContext {
+interface ThreadContext extends ScheduleStore {
   readonly operations: Pick<Operations, 'start'>;
-  readonly records: RecordStore;
-  readonly call: Call;
-  readonly log: Log;
 }
 
 /** Starts operations in the thread for the month of `night`, which is a date. Without a thread, they use the channel. */

@@ -96,7 +96,7 @@ export class ReportedProblems {
   }
 }
 
-interface ProblemStore {
+export interface ScheduleStore {
   readonly records: RecordStore;
   readonly storedView?: ViewName | undefined;
   readonly call: Call;
@@ -108,7 +108,7 @@ interface ProblemStore {
  * has scheduled in one mount. If the record can't be used, a problem is reported again.
  */
 export async function withReportedProblems<T>(
-  { records, storedView, call, log }: ProblemStore,
+  { records, storedView, call, log }: ScheduleStore,
   due: Values,
   work: (reported: ReportedProblems) => Promise<T>,
 ): Promise<T> {

@@ -21,7 +21,7 @@ import {
   staleCacheLinesBesideHolders,
 } from '../../../src/core/ports/cluster.ts';
 import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
-import { count, listKeys, nameOrCount, plural } from '../../../src/core/text.ts';
+import { count, listInProse, listKeys, nameOrCount, plural } from '../../../src/core/text.ts';
 import { describeDuration } from '../../../src/core/time.ts';
 import { uniqueBy } from '../../../src/core/unique-by.ts';
 import { visibleNamespaces } from '../../../src/engine/permissions/permissions.ts';
@@ -29,7 +29,6 @@ import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts'
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { enterValueAction } from '../../../src/keys/answer/cards.ts';
 import { describeSimilarKey, isFailingSecret, mayLackValues } from '../../../src/keys/selection/missing.ts';
-import { joinNames } from '../../../src/workflows/health/incident.ts';
 import { maxOfferedKeys } from '../../../src/workflows/new-values/request.ts';
 import { allHolders, type StatusInventory } from './inventory.ts';
 import type { PathStatus } from './reads.ts';
@@ -164,7 +163,7 @@ function failureLine(reader: SyncedSecret): string {
 
 function outdatedLines(outdated: Inventory): readonly string[] {
   if (outdated.length === 0) return [];
-  const names = joinNames(outdated.map(({ name }) => name));
+  const names = listInProse(outdated.map(({ name }) => name));
   const verb = plural(outdated.length, 'is', 'are');
   return [
     `${names} ${verb} still using an older value. Run a sync to deliver the newest value and restart any workloads that need it.`,

@@ -12,9 +12,8 @@ import {
 } from '../../../src/core/ports/sync-health.ts';
 import type { RaftPeer, RaftStatus, Replica, VaultSession } from '../../../src/core/ports/vault.ts';
 import { isLoginFault } from '../../../src/core/ports/vault-health.ts';
-import { count } from '../../../src/core/text.ts';
+import { count, listInProse } from '../../../src/core/text.ts';
 import { describeDuration } from '../../../src/core/time.ts';
-import { joinNames } from '../../../src/workflows/health/incident.ts';
 import { instructions, lastCheckLines } from '../../../src/workflows/health/instructions.ts';
 import { nextRefreshes } from '../../../src/workflows/health/next-refreshes.ts';
 import { isWorking, needsUnsealKeys } from '../../../src/workflows/health/seal-state.ts';
@@ -141,7 +140,7 @@ function minorTitleOf({
 }: VaultStatus): string {
   if (areAllFailing(secrets)) return 'Vault is up, but every ExternalSecret is failing';
   if (raftLines(raft, replicas).length > 0) return 'Vault is up, but a node needs attention';
-  if (unreachable.length > 0) return `Vault is up, but Chatelaine can’t reach ${joinNames(unreachable)}`;
+  if (unreachable.length > 0) return `Vault is up, but Chatelaine can’t reach ${listInProse(unreachable)}`;
   if (staleCacheNotes.length > 0) return 'Vault is up, but Chatelaine can’t check the cluster';
   return certificate === undefined ? 'Vault is up' : 'Vault is up, but its TLS certificate expires soon';
 }

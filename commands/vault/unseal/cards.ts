@@ -4,8 +4,7 @@ import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Action, Card, Text } from '../../../src/core/cards/card.ts';
 import { type Replica, unsealCommand } from '../../../src/core/ports/vault.ts';
 import { migrationAdvice } from '../../../src/core/ports/vault-nodes.ts';
-import { plural } from '../../../src/core/text.ts';
-import { joinNames } from '../../../src/workflows/health/incident.ts';
+import { listInProse, plural } from '../../../src/core/text.ts';
 import { instructions } from '../../../src/workflows/health/instructions.ts';
 import { canBeUnsealed, needsUnsealKeys } from '../../../src/workflows/health/seal-state.ts';
 import {
@@ -62,7 +61,7 @@ const checkAgainButton: Action = { label: 'Check again', command: botCommand('va
 export function nothingToUnseal(requested: readonly Replica[], all: readonly Replica[]): Card {
   const problem = describeProblem({ replicas: requested });
   const others = describeProblem({ replicas: all.filter((each) => !requested.includes(each)) });
-  const name = requested.length === all.length ? 'Vault' : joinNames(requested.map((each) => each.name));
+  const name = requested.length === all.length ? 'Vault' : listInProse(requested.map((each) => each.name));
   if (all.every(({ state }) => state === 'standby'))
     return {
       state: 'warning',
@@ -84,7 +83,7 @@ export function nothingToUnseal(requested: readonly Replica[], all: readonly Rep
 
 export function guideCard(replicas: readonly Replica[], all: readonly Replica[]): Card {
   const sealed = replicas.filter(needsUnsealKeys);
-  const names = joinNames(sealed.map(({ name }) => name));
+  const names = listInProse(sealed.map(({ name }) => name));
   return {
     state: stateOf(all),
     title: `${names} ${plural(sealed.length, 'needs', 'need')} to be unsealed`,

@@ -163,8 +163,3 @@ export function earliest(known: string | undefined, at: string): string {
 export function isoTime(at: number): string {
   return new Date(at).toISOString();
 }
-
-/** Joins names like `vault-0, vault-1 and vault-2`. */
-export function joinNames(names: readonly string[]): string {
-  return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
-}

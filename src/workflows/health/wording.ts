@@ -9,8 +9,8 @@ import {
   mayBeActive,
   renewCertificateAdvice,
 } from '../../core/ports/vault-health.ts';
-import { count } from '../../core/text.ts';
-import { type Entry, joinNames } from './incident.ts';
+import { count, listInProse } from '../../core/text.ts';
+import type { Entry } from './incident.ts';
 import {
   needsUnsealKeys,
   type ObservedReplica,
@@ -41,7 +41,7 @@ export function describeChange(
   });
   const title = [...Map.groupBy(changes, ({ change: [one] }) => one).values()]
     .map((same) => {
-      const names = joinNames(same.map(({ name }) => name));
+      const names = listInProse(same.map(({ name }) => name));
       return `${names} ${same[0]?.change[same.length === 1 ? 0 : 1]}`;
     })
     .join('; ')
@@ -118,7 +118,7 @@ export function describeProblem({ replicas }: ReplicaStates): string {
     { names: cutOff, words: cutOffWords },
   ]
     .filter(({ names }) => names.length > 0)
-    .map(({ names, words }) => `${joinNames(names)} ${words[names.length === 1 ? 0 : 1]}`)
+    .map(({ names, words }) => `${listInProse(names)} ${words[names.length === 1 ? 0 : 1]}`)
     .join(', ');
 }
 
@@ -191,7 +191,7 @@ export function autoUnsealLine(replicas: readonly UnsealableReplica[]): string |
     : replicas.find((each) => each.unsealKey !== undefined)?.unsealKey;
   if (unsealKey === undefined) return undefined;
   // A node that can't use its key at startup exits, so it appears unreachable.
-  const locked = joinNames([...namesInState(replicas, 'sealed'), ...namesInState(replicas, 'unreachable')]);
+  const locked = listInProse([...namesInState(replicas, 'sealed'), ...namesInState(replicas, 'unreachable')]);
   if (locked === '') return undefined;
   return `Unseal keys won’t help, because Vault auto-unseals. Unless it was stopped or sealed on purpose, ${locked} likely can’t use the ${unsealKey}.`;
 }

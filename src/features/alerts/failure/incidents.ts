@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { formatObjectName } from '../../../core/names/names.ts';
 import type { SyncFailure } from '../../../core/ports/secret-sync.ts';
-import { count } from '../../../core/text.ts';
+import { count, listInProse } from '../../../core/text.ts';
 import { storedAs } from '../../../engine/records/stored-names.ts';
 import {
   addRateLimitedEntry,
@@ -12,7 +12,6 @@ import {
   type IncidentRules,
   incidentFields,
   isoTime,
-  joinNames,
   newIncident,
   shortText,
   timestamp,
@@ -298,7 +297,7 @@ function describeFailureChange(
 
 /** Lists names like `media/jellyfin, media/plex, home/homarr and 4 more`. */
 export function listNames(names: readonly string[], few = 3): string {
-  if (names.length <= few + 1) return joinNames(names);
+  if (names.length <= few + 1) return listInProse(names);
   return `${names.slice(0, few).join(', ')} and ${names.length - few} more`;
 }
 

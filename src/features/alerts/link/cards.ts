@@ -9,8 +9,8 @@ import {
   type SyncProblem,
   syncAdvice,
 } from '../../../core/ports/sync-health.ts';
+import { listInProse } from '../../../core/text.ts';
 import { describeDuration } from '../../../core/time.ts';
-import { joinNames } from '../../../workflows/health/incident.ts';
 import { aboutVault } from '../../../workflows/health/named-vault.ts';
 import { expiryLine } from '../../../workflows/health/wording.ts';
 import { duplicateCard, lateLine, listFailingAction, vaultStatusAction } from '../cards.ts';
@@ -105,7 +105,7 @@ function unprovenCard(problem: SyncProblem): Card {
 }
 
 function listAffected({ names, total }: BrokenLink): string {
-  return joinNames(total > names.length ? [...names, `${total - names.length} more`] : names);
+  return listInProse(total > names.length ? [...names, `${total - names.length} more`] : names);
 }
 
 export function describeLink({ problem, otherStores }: BrokenLink, state: 'broken' | 'working'): string {

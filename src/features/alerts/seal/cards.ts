@@ -4,9 +4,9 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, Inline, Text } from '../../../core/cards/card.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { isLoginFault } from '../../../core/ports/vault-health.ts';
-import { count, plural } from '../../../core/text.ts';
+import { count, listInProse, plural } from '../../../core/text.ts';
 import { describeDuration } from '../../../core/time.ts';
-import { type Entry, joinNames } from '../../../workflows/health/incident.ts';
+import type { Entry } from '../../../workflows/health/incident.ts';
 import { type AdviceOptions, instructions, lastCheckLines } from '../../../workflows/health/instructions.ts';
 import {
   isWorking,
@@ -62,7 +62,7 @@ export function sealCard(state: SealState, incident: SealIncident, options: Seal
 
 function withUnreachable(card: Card, { unreachable = [] }: SealCardOptions): Card {
   if (unreachable.length === 0) return card;
-  const line = `Couldn’t check or resync the ExternalSecrets in ${joinNames(unreachable)}, which Chatelaine can’t reach. External Secrets will retry on its own.`;
+  const line = `Couldn’t check or resync the ExternalSecrets in ${listInProse(unreachable)}, which Chatelaine can’t reach. External Secrets will retry on its own.`;
   return {
     ...card,
     state: card.state === 'success' ? 'warning' : card.state,

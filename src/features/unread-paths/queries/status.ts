@@ -10,7 +10,6 @@ import type { ResultFacts } from '../../../core/result/schema.ts';
 import { listInProse, plural } from '../../../core/text.ts';
 import { visibleNamespaces } from '../../../engine/permissions/permissions.ts';
 import type { CommandContext } from '../../../interfaces/dispatcher/command.ts';
-import { joinNames } from '../../../workflows/health/incident.ts';
 import { type FormerSecrets, type FormerUser, findFormerSecrets, isStillDeployed } from './former-secrets.ts';
 import { describeUnread, findUnreadInstead, type UnreadInMount, visibleReaders } from './list.ts';
 
@@ -74,7 +73,7 @@ function userLines(users: readonly FormerUser[], hidden: number): readonly strin
   const bySecret = Map.groupBy(users, ({ secret }) => formatObjectName(secret));
   return [
     ...[...bySecret].map(([secret, all]) => {
-      const names = joinNames(all.map(({ name }) => name));
+      const names = listInProse(all.map(({ name }) => name));
       return `${names} still ${plural(all.length, 'uses', 'use')} Secret ${secret}.`;
     }),
     ...reasonsOf(users.filter(({ state }) => state === 'failing')),

@@ -84,6 +84,11 @@ export function certificateProblemOf(error: unknown): 'expired' | 'untrusted' | 
   return certificateCode.test(code) && code !== 'ERR_TLS_HANDSHAKE_TIMEOUT' ? 'untrusted' : undefined;
 }
 
+/** Whether the host answered that nothing listens at the port. */
+export function isRefusedConnection(error: unknown): boolean {
+  return codeOf(error) === 'ECONNREFUSED';
+}
+
 function codeOf(error: unknown): string | undefined {
   if (!(error instanceof Error) || error.name === 'AbortError' || error.name === 'TimeoutError')
     return undefined;

@@ -3,7 +3,12 @@
 import type { Dispatcher } from 'undici';
 import { type Backoff, backoff } from '../../core/async/backoff.ts';
 import { type Clock, finishedReason } from '../../core/clock.ts';
-import { certificateProblemOf, describeConnectionError, isTlsFailure } from '../../core/connection-errors.ts';
+import {
+  certificateProblemOf,
+  describeConnectionError,
+  isRefusedConnection,
+  isTlsFailure,
+} from '../../core/connection-errors.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import { type Network, openPool } from './pool.ts';
 import { ResponseCollector } from './response-collector.ts';
@@ -238,7 +243,7 @@ export async function sendOnce(
     // Drop the original error, because it contains the token and the secret value.
     const { isUnsent, why } = describeConnectionError(error);
     const isSent = body === undefined ? !isUnsent : collector.isSent;
-    throw new NoResponse(isSent, why, isTlsFailure(error), certificateProblemOf(error));
+    throw new NoResponse(isSent, why, error);
   }
 }
 
@@ -267,12 +272,15 @@ export class NoResponse extends Error {
   /** The cause, worded to follow the server's name: "refused the connection". */
   readonly why: string;
   readonly isTls: boolean;
+  readonly isRefused: boolean;
   readonly certificate: ReturnType<typeof certificateProblemOf>;
 
-  constructor(isSent: boolean, why: string, isTls = false, certificate?: NoResponse['certificate']) {
+  /** Keeps only facts about `error`, and never the error itself. */
+  constructor(isSent: boolean, why: string, error?: unknown) {
     super(why);
-    this.certificate = certificate;
-    this.isTls = isTls;
+    this.certificate = certificateProblemOf(error);
+    this.isTls = isTlsFailure(error);
+    this.isRefused = isRefusedConnection(error);
     this.isSent = isSent;
     this.why = why;
   }

@@ -346,6 +346,8 @@ export interface Replica {
   readonly raftIndex?: number;
   /** Why the node is unreachable. */
   readonly why?: string;
+  /** Set if the node is unreachable because nothing listens at its address. */
+  readonly isRefused?: boolean;
   /** Set if the node is unreachable because of its TLS certificate. */
   readonly certificate?: CertificateProblem;
 }

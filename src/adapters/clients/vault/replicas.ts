@@ -114,8 +114,8 @@ function unsealKeyOf({ type, recovery_seal: isAuto }: z.infer<typeof SealStatus>
   return unsealKeys[type] ?? (isNamed ? `KMS key (${type})` : 'KMS key');
 }
 
-function failureOf(error: unknown): Pick<Replica, 'why' | 'certificate'> {
+function failureOf(error: unknown): Pick<Replica, 'why' | 'certificate' | 'isRefused'> {
   if (!(error instanceof NoResponse)) return { why: 'couldn’t be queried' };
-  const { why, certificate } = error;
-  return { why, ...(certificate && { certificate }) };
+  const { why, certificate, isRefused } = error;
+  return { why, ...(certificate && { certificate }), ...(isRefused && { isRefused }) };
 }

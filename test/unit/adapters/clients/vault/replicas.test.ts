@@ -106,7 +106,7 @@ test('nodes that hang, are unreachable or aren’t Vault don’t delay the other
     { state: 'unreachable', why: 'didn’t respond in time' },
     { state: 'unreachable', why: 'returned a response that isn’t from Vault (HTTP 200)' },
     { state: 'uninitialised' },
-    { state: 'unreachable', why: 'refused the connection' },
+    { state: 'unreachable', why: 'refused the connection', isRefused: true },
   ]);
   held.resolve();
   await Promise.all([hanging.close(), page.close(), fresh.close()]);

@@ -27,6 +27,23 @@ export function serviceOf(url: string): { readonly name: string; readonly namesp
   return namespace === undefined || rest.length > 0 ? undefined : { name, namespace };
 }
 
+/**
+ * Returns the URL of the same Service or pod, in a form that a certificate with these DNS names covers and that resolves
+ * from any namespace. A URL that is already covered is returned as it is. No part of the result comes from the certificate.
+ */
+export function addressCoveredBy(url: string, dnsNames: readonly string[]): string | undefined {
+  const host = URL.parse(url)?.hostname ?? '';
+  const short = /^((?:[^.]+\.){1,2}?[^.]+)(?:\.svc(?:\..+)?)?$/.exec(host)?.[1];
+  const forms = short === undefined ? [host] : [host, `${short}.svc`, `${short}.svc.cluster.local`, short];
+  const names = new Set(dnsNames.map((name) => name.toLowerCase()));
+  // A wildcard stands for one label, and Node only accepts it in front of two more.
+  const covered = forms.find((form) => names.has(form) || names.has(form.replace(/^[^.]+(?=\..+\.)/, '*')));
+  if (covered === host) return url;
+  return covered !== undefined && url.includes(`//${host}`)
+    ? url.replace(`//${host}`, `//${covered}`)
+    : undefined;
+}
+
 interface Address {
   /** The host name, without `.svc` and the cluster domain. */
   readonly host: string;

@@ -84,7 +84,7 @@ export const groups: Readonly<Record<string, Group>> = {
       'test/unit/features/alerts/seal/goldens/*',
     ],
     tests: [
-      'real/{auto-unseal,outages,seals,vault-repairs}',
+      'real/{auto-unseal,outages,restart-loop,seals,vault-repairs}',
       'unit/features/alerts/{alerts,flaps,{link,resync,seal}/*}',
     ],
   },

@@ -73,8 +73,11 @@ function leading(): Promise<BotProcess> {
   return until(leads, { what: 'a replica of the bot to lead' });
 }
 
+/** The last test may be a node's third short seal, which adds a warning. */
 const told = (): readonly Entry[] =>
-  site.slack.conversation(people.admin, channels.media).filter(({ fromApp }) => fromApp);
+  site.slack
+    .conversation(people.admin, channels.media)
+    .filter(({ fromApp, text }) => fromApp && !text.includes('keeps restarting'));
 const textOf = (entry: Entry): string => showEntry(entry, namesOf(site.slack));
 const alerts = (): readonly string[] =>
   told()

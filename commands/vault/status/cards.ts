@@ -16,6 +16,7 @@ import { count, listInProse } from '../../../src/core/text.ts';
 import { describeDuration } from '../../../src/core/time.ts';
 import { instructions, lastCheckLines } from '../../../src/workflows/health/instructions.ts';
 import { nextRefreshes } from '../../../src/workflows/health/next-refreshes.ts';
+import { loopLines } from '../../../src/workflows/health/restarts.ts';
 import { isWorking, needsUnsealKeys } from '../../../src/workflows/health/seal-state.ts';
 import {
   describeImpact,
@@ -56,6 +57,7 @@ function healthCard(vaultStatus: VaultStatus): Card {
       ...stores.filter(isBroken).map((store) => `${describeStore(store, secrets)}.`),
       ...syncLines(vaultStatus),
       ...(isDown ? [] : [certificate ?? []].flat().map(expiryLine)),
+      ...vaultStatus.loops.flatMap((each) => loopLines(each, addresses.get(each.node))),
       ...raftLines(raft, replicas),
       ...staleCacheNotes,
     ],
@@ -78,11 +80,11 @@ function healthCard(vaultStatus: VaultStatus): Card {
   };
 }
 
-/** A certificate that is still valid is no warning, so that it doesn't fail a health check with `--exit-code`. */
+/** Past restarts and a certificate that is still valid are no warning, so that they don't fail `--exit-code`. */
 function stateOf(vault: VaultStatus): Card['state'] {
   if (!isAvailable(vault)) return 'failure';
   if (!isHealthy(vault)) return 'warning';
-  return vault.certificate === undefined ? 'success' : 'info';
+  return vault.certificate === undefined && vault.loops.length === 0 ? 'success' : 'info';
 }
 
 export function jsonPartsOf({
@@ -136,12 +138,14 @@ function minorTitleOf({
   raft,
   staleCacheNotes,
   certificate,
+  loops: [loop],
   unreachable = [],
 }: VaultStatus): string {
   if (areAllFailing(secrets)) return 'Vault is up, but every ExternalSecret is failing';
   if (raftLines(raft, replicas).length > 0) return 'Vault is up, but a node needs attention';
   if (unreachable.length > 0) return `Vault is up, but Chatelaine can’t reach ${listInProse(unreachable)}`;
   if (staleCacheNotes.length > 0) return 'Vault is up, but Chatelaine can’t check the cluster';
+  if (loop !== undefined) return `Vault is up, but ${loop.node} keeps restarting`;
   return certificate === undefined ? 'Vault is up' : 'Vault is up, but its TLS certificate expires soon';
 }
 

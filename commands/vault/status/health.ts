@@ -12,6 +12,7 @@ import type {
   VaultSession,
 } from '../../../src/core/ports/vault.ts';
 import { isLoginFault } from '../../../src/core/ports/vault-health.ts';
+import type { RestartLoop } from '../../../src/workflows/health/restarts.ts';
 import { isWorking } from '../../../src/workflows/health/seal-state.ts';
 import { describeOutage } from '../../../src/workflows/health/wording.ts';
 
@@ -63,6 +64,7 @@ export interface VaultStatus {
   readonly unreachable?: readonly string[] | undefined;
   /** What to do, while Vault may have lost data. */
   readonly dataLoss?: Card | undefined;
+  readonly loops: readonly RestartLoop[];
   readonly now: number;
 }
 

@@ -1,7 +1,8 @@
 /** `vault status`: shows the health of Vault. */
 
 import { z } from 'zod';
-import type { Call } from '../../../src/core/async/call.ts';
+import { type Call, within } from '../../../src/core/async/call.ts';
+import { fallBackTo } from '../../../src/core/async/interruption.ts';
 import { targetCommandsInCard } from '../../../src/core/cards/commands.ts';
 import { locate, noFocus, qualifiedNamespace } from '../../../src/core/names/locate.ts';
 import type { Actor, QualifiedNamespace } from '../../../src/core/names/names.ts';
@@ -18,6 +19,7 @@ import { type CommandContext, defineCommand } from '../../../src/interfaces/disp
 import { uncheckedSources } from '../../../src/interfaces/dispatcher/facts/queries.ts';
 import { reportFreezes } from '../../../src/interfaces/dispatcher/signed-state.ts';
 import { resyncPortOf } from '../../../src/workflows/health/joined-mounts.ts';
+import { openLoops, restartRecord } from '../../../src/workflows/health/restarts.ts';
 import { lossCard } from '../../../src/workflows/lost-data/cards.ts';
 import { readKnownLosses } from '../../../src/workflows/lost-data/open-losses.ts';
 import { joinHealth } from '../../secret/list/sources.ts';
@@ -81,18 +83,17 @@ interface ReadStatus extends SelectedVault {
   facts(): NonNullable<ResultFacts['vault']>;
 }
 
-async function readStatus(
-  selected: SelectedVault,
-  { actor, clock, call, records, noSigningKey }: CommandContext,
-): Promise<ReadStatus> {
+async function readStatus(selected: SelectedVault, context: CommandContext): Promise<ReadStatus> {
+  const { actor, clock, call } = context;
   const { views } = selected;
   const [{ vault, permissions }] = views;
   const cluster = joinHealth(views);
   const isInVisibleCluster = clusterFilter(views, actor);
-  const [{ replicas, fault }, raft, losses] = await Promise.all([
+  const [{ replicas, fault }, raft, losses, loops] = await Promise.all([
     readNodes(vault, call),
     vault.raft(call),
-    readKnownLosses({ records, call, noSigningKey }),
+    readKnownLosses(context),
+    readLoops(context, selected.recordName),
   ]);
   const { incident } = losses.find(({ instance }) => instance === selected.recordName) ?? {};
   const loaded = selected.views.filter((view) => view.cluster.health().ready).map((view) => view.secretSync);
@@ -109,6 +110,7 @@ async function readStatus(
       call,
     ),
     raft,
+    loops,
     session: vault.session(),
     stores: secretSync?.stores().filter(isInVisibleCluster) ?? [],
     secrets: secretSync?.externalSecrets().filter(isInVisibleCluster) ?? [],
@@ -134,6 +136,18 @@ async function readNodes(vault: View['vault'], call: Call): Promise<Pick<VaultSt
   const replicas = await vault.replicas(call);
   const hasLeader = replicas.some(({ state }) => state === 'active');
   return { replicas, fault: hasLeader ? await vault.fault(call, 0) : undefined };
+}
+
+const recordTimeoutMs = 2_000;
+
+/** The lines about freezes already report Leases that can't be read. */
+async function readLoops(context: CommandContext, instance?: string): Promise<VaultStatus['loops']> {
+  const { records, noSigningKey, clock, call } = context;
+  if (noSigningKey !== undefined) return [];
+  const stored = await within(call, recordTimeoutMs, 'reading incidents', (limited) =>
+    records.of({ ...restartRecord, instance }).get(limited),
+  ).catch(fallBackTo(undefined, call));
+  return openLoops(stored?.record ?? restartRecord.empty, clock.now());
 }
 
 function placeOf(problem: SyncProblem): Pick<Store, 'cluster' | 'namespace'> {

@@ -2,6 +2,7 @@
 
 import type { RecordKind } from '../../engine/records/records.ts';
 import type { Incidents } from '../../workflows/health/incident.ts';
+import { restartRecord } from '../../workflows/health/restarts.ts';
 import { sealRecord } from '../../workflows/health/seal-state.ts';
 import { dataRecord } from '../../workflows/lost-data/record.ts';
 import { clusterRecord } from './cluster/incidents.ts';
@@ -18,6 +19,7 @@ export const incidentRecords: readonly {
   readonly subject: string;
 }[] = [
   { record: sealRecord, subject: 'Vault or one of its nodes' },
+  { record: restartRecord, subject: 'a Vault node that keeps restarting' },
   { record: dataRecord, subject: 'data that Vault may have lost' },
   { record: linkRecord, subject: 'External Secrets, a secret store or Vault’s TLS certificate' },
   { record: failureRecord, subject: 'failing ExternalSecrets' },

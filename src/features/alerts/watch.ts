@@ -111,8 +111,8 @@ function createMonitors(options: AlertOptions, mounts: readonly MonitoredMount[]
       shownName: shownVaultName(fleet, name),
     };
     const data = monitorData(shared, { ...vault, pastLeaks: pastLeaksOf(vault) });
-    const { monitor, observer } = monitorSeals(shared, vault, data, () => symptomsOf(name, sync, own));
-    return { vault, monitor, observer, data, resync: new ResyncLoop({ ...vault, data }, monitor.store) };
+    const seal = monitorSeals(shared, vault, data, () => symptomsOf(name, sync, own));
+    return { ...seal, vault, data, resync: new ResyncLoop({ ...vault, data }, seal.monitor.store) };
   });
   function chain(): Chain {
     const known = seals.filter(({ monitor }) => monitor.store.isLeader() && monitor.seen !== undefined);
@@ -140,7 +140,7 @@ function createMonitors(options: AlertOptions, mounts: readonly MonitoredMount[]
   // A new kind of alert is one more line here.
   const all = [
     ...[...seals, ...failures].map(({ monitor }) => monitor),
-    ...seals.map(({ data }) => data.monitor),
+    ...seals.flatMap(({ data, restarts }) => [data.monitor, restarts]),
     ...mounts.map(
       ({ ports, instance }) =>
         ports &&

@@ -3,6 +3,7 @@
 import type { Card } from '../../../core/cards/card.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import type { Vault } from '../../../core/ports/vault.ts';
+import { openLoops } from '../../../workflows/health/restarts.ts';
 import { findOpenIncident, type SealState, sealRecord } from '../../../workflows/health/seal-state.ts';
 import { scaleLines } from '../../../workflows/lost-data/cards.ts';
 import type { DataMount } from '../../../workflows/lost-data/observe.ts';
@@ -11,6 +12,7 @@ import type { DataWatch } from '../data/data-watch.ts';
 import { type ChangeSource, pastSealOutage, withInterruptedChanges } from '../interrupted.ts';
 import { Monitor } from '../monitor.ts';
 import { type SharedMonitorOptions, withVaultAndCluster } from '../monitor-options.ts';
+import { monitorRestarts } from '../restart/alert.ts';
 import { duplicateSealCard, type SealCardOptions, sealCard, sealEntryCard } from './cards.ts';
 import { type Observation, updateSeals } from './incidents.ts';
 import { VaultObserver, type VaultSources } from './observe.ts';
@@ -29,14 +31,21 @@ export interface MonitoredVault extends VaultSources {
   readonly mounts: readonly (ChangeSource & DataMount)[];
 }
 
+interface SealMonitors {
+  readonly monitor: Monitor<SealState, Observation>;
+  readonly observer: VaultObserver;
+  readonly restarts: ReturnType<typeof monitorRestarts>;
+}
+
 export function monitorSeals(
   options: SharedMonitorOptions,
   vault: MonitoredVault,
   data: DataWatch,
   symptoms: () => readonly string[],
-): { readonly monitor: Monitor<SealState, Observation>; readonly observer: VaultObserver } {
+): SealMonitors {
   const { mention, cluster } = vault;
   const observer = new VaultObserver(vault);
+  const restarts = monitorRestarts(options, vault, observer);
   const wording = (): SealCardOptions => ({
     mention,
     addresses: observer.addresses,
@@ -56,8 +65,11 @@ export function monitorSeals(
     isFixedRate: true,
     timeoutMs: undefined,
     observe: async (call, state) => data.review(await observer.observe(call, state, symptoms()), call),
-    // Vault is the first link of the chain, so nothing holds its alert back.
-    decide: ({ state, seen }) => ({ state: updateSeals(state, seen, options.rules) }),
+    // Vault is the first link of the chain, so no other link holds its alert back.
+    decide({ state, seen }) {
+      const looping = openLoops(restarts.store.state, seen.at).map(({ node }) => node);
+      return { state: updateSeals(state, seen, { ...options.rules, looping }) };
+    },
     forget: () => observer.forget(),
     record: { ...sealRecord, instance: vault.instance },
     reconcile: reconcileSeals,
@@ -86,5 +98,5 @@ export function monitorSeals(
       else options.log.warn({ count: after }, 'seal incident opened');
     },
   });
-  return { monitor, observer };
+  return { monitor, observer, restarts };
 }

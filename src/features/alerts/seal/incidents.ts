@@ -13,6 +13,7 @@ import {
   type IncidentRules,
   isoTime,
   newIncident,
+  updateIncident,
 } from '../../../workflows/health/incident.ts';
 import {
   findOpenIncident,
@@ -31,7 +32,7 @@ import {
 } from '../../../workflows/health/wording.ts';
 import { newResync } from '../resync/progress.ts';
 import type { ServiceEvidence } from './evidence.ts';
-import { isRoutine } from './routine.ts';
+import { isRoutine, mayAwaitUnsealer } from './routine.ts';
 import { restoreFaultIncident } from './stored-faults.ts';
 
 /** The result of one poll, with the nodes from `debounceReplicas`. */
@@ -41,6 +42,8 @@ export interface Observation {
   readonly replicas: readonly Replica[];
   /** The names of nodes that haven't answered yet. They keep their previous state. */
   readonly unconfirmed?: readonly string[];
+  /** The nodes that went down so recently that this may be a short restart. */
+  readonly brieflyDown?: readonly string[];
   /** True if Vault hasn't been seen healthy yet, so a problem may have begun long ago. */
   readonly found?: boolean;
   readonly due?: SecretsDue;
@@ -48,7 +51,10 @@ export interface Observation {
   readonly evidence?: ServiceEvidence;
 }
 
-type SealRules = Pick<IncidentRules, 'stableMs'>;
+interface SealRules extends Pick<IncidentRules, 'stableMs'> {
+  /** The nodes that have a warning because they keep restarting. */
+  readonly looping?: readonly string[];
+}
 
 interface Transition {
   readonly open: SealIncident;
@@ -63,13 +69,18 @@ interface Transition {
  */
 export function updateSeals(stored: SealState, observation: Observation, rules: SealRules): SealState {
   const before = restoreFaultIncident(stored);
-  const state = observeVault(before, observation);
-  if (state.replicas.length === 0) return before;
-  const open = findOpenIncident(before);
+  const observed = observeVault(before, observation);
+  if (observed.replicas.length === 0) return before;
+  const looping = observed.replicas.filter(
+    (node) => rules.looping?.includes(node.name) && mayAwaitUnsealer(node),
+  );
+  const excused = looping.map(({ name }) => name).filter((name) => observation.brieflyDown?.includes(name));
+  const state = excused.length > 0 ? endRecovered(observed, observation.at) : observed;
+  const open = findOpenIncident(state);
   const severity = severityOf(before, state, observation.at);
   if (open === undefined) {
-    const isQuiet = severity === undefined || isRoutine(state, observation.at);
-    return isQuiet ? state : startIncident(state, severity, observation);
+    const isQuiet = severity === undefined || isRoutine(state, observation.at, excused);
+    return isQuiet ? state : startIncident(state, severity, observation, looping);
   }
   // An active node is no proof of a recovery. The evidence follows within seconds.
   if (observation.evidence === 'unknown' && isImprovement(open, severity)) return before;
@@ -79,6 +90,14 @@ export function updateSeals(stored: SealState, observation: Observation, rules: 
       ? updateRecovering(transition, rules)
       : updateOngoing({ ...transition, open: withDue(open, observation) }, severity);
   return { ...state, incidents: [...state.incidents.slice(0, -1), withResync(next, transition)] };
+}
+
+/** A loop would keep one incident open for ever, and a lasting seal would only be one more reply in its thread. */
+function endRecovered(state: SealState, at: number): SealState {
+  const open = findOpenIncident(state);
+  return open?.calmSince
+    ? updateIncident(state, open.number, () => ({ ...open, endedAt: isoTime(at) }))
+    : state;
 }
 
 function isImprovement(open: SealIncident, severity: Severity | undefined): boolean {
@@ -183,9 +202,12 @@ function startIncident(
   state: SealState,
   severity: Severity,
   { at, due, found = false }: Observation,
+  looping: readonly ObservedReplica[],
 ): SealState {
+  // The resync must also cover what failed while the alert was held back.
+  const since = looping.reduce((first, { downSince }) => earliest(downSince, first), isoTime(at));
   const incident: SealIncident = {
-    ...newIncident(state.last + 1, state.fault ? Date.parse(state.fault.since) : at),
+    ...newIncident(state.last + 1, Date.parse(state.fault?.since ?? since)),
     severity,
     worst: severity,
     reminders: 0,

@@ -14,6 +14,7 @@ import {
   type SealState,
   type SecretsDue,
 } from '../../../workflows/health/seal-state.ts';
+import { ShortRestarts } from '../restart/observe.ts';
 import { CutOffStandbys } from './cut-off.ts';
 import { debounceReplicas, emptyPollHistory } from './debounce.ts';
 import { type ServiceEvidence, VaultEvidence } from './evidence.ts';
@@ -38,6 +39,7 @@ export class VaultObserver {
   /** The configured URL of each node, by name. */
   readonly addresses = new Map<string, string>();
   readonly evidence: VaultEvidence;
+  readonly restarts = new ShortRestarts();
   readonly #options: VaultSources;
   readonly #cutOff = new CutOffStandbys();
   #history = emptyPollHistory;
@@ -78,6 +80,7 @@ export class VaultObserver {
       at: clock.now(),
       replicas: this.#cutOff.confirm(replicas, state.replicas, clock.monotonic()),
       unconfirmed,
+      brieflyDown: this.restarts.observe(answers, clock.now()),
       evidence,
       found: !this.#hasSeenHealthy,
       ...this.#due(open),
@@ -88,6 +91,7 @@ export class VaultObserver {
     [this.#history, this.#wasWorking, this.#hasSeenHealthy] = [emptyPollHistory, false, false];
     this.evidence.reset(true);
     this.#cutOff.forget();
+    this.restarts.forget();
   }
 
   /** Set if the polls have stalled. It makes this pod unready. */

@@ -21,6 +21,7 @@ test('an older release may ignore only these kinds of record', () => {
       .map(({ name }) => name)
       .filter(isOptionalKind),
   ).toEqual([
+    'optional-incident-restarts',
     'optional-incident-references',
     'optional-new-mounts',
     'optional-last-readers',

@@ -1,7 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { RaftStatus } from '../../../../../src/core/ports/vault.ts';
+import { isoTime, newIncident } from '../../../../../src/workflows/health/incident.ts';
+import { restartRecord } from '../../../../../src/workflows/health/restarts.ts';
 import { openHarness, shownText } from '../../../../support/harness.ts';
 import { wordsOf } from '../../../../support/read-card.ts';
+import { putSigned } from '../../../../support/records.ts';
 
 describe('vault status', () => {
   test('shows each node, the login and the stores', async () => {
@@ -39,6 +42,18 @@ describe('vault status', () => {
         Request ID
       "
     `);
+  });
+
+  test.each([
+    [1, 'info', 'Vault is up, but vault-0 keeps restarting'],
+    [25, 'success', 'Vault is up'],
+  ])('is no warning %i hours after the last restart of a loop', async (hours, state, title) => {
+    const harness = openHarness();
+    const at = Date.now() - hours * 3_600_000;
+    const loop = { ...newIncident(1, at), node: 'vault-0', at: isoTime(at), restarts: 3 };
+    const { name } = restartRecord;
+    putSigned(harness.leases, name, name, { last: 1, incidents: [loop], restarts: [] });
+    expect(await harness.ask('vault status')).toMatchObject({ state, title });
   });
 
   test('succeeds if all nodes are healthy, and fails if none is active', async () => {

@@ -1,0 +1,147 @@
+import { describe, expect, test } from 'vitest';
+import { restartLoopCard } from '../../../../../src/features/alerts/restart/cards.ts';
+import { updateRestarts } from '../../../../../src/features/alerts/restart/incidents.ts';
+import { ShortRestarts } from '../../../../../src/features/alerts/restart/observe.ts';
+import { updateSeals } from '../../../../../src/features/alerts/seal/incidents.ts';
+import { openLoops, restartRecord } from '../../../../../src/workflows/health/restarts.ts';
+import { findOpenIncident, initialSealState } from '../../../../../src/workflows/health/seal-state.ts';
+import { wordsOf } from '../../../../support/read-card.ts';
+
+const up = { state: 'active' };
+const standby = { state: 'standby' };
+const sealed = { state: 'sealed', unseal: { given: 0, needed: 1, of: 1 } };
+const silent = { state: 'unreachable' };
+const stopped = { ...silent, isRefused: true };
+const hour = 3_600_000;
+
+/** Polls a Vault once a second. */
+class Polls {
+  at = Date.parse('2026-11-24T02:14:00.000Z');
+  seals = initialSealState;
+  restarts = restartRecord.empty;
+  observer = new ShortRestarts();
+
+  see(seconds, ...nodes) {
+    const replicas = nodes.map((node, index) => ({ name: `vault-${index}`, ...node }));
+    for (let left = seconds; left > 0; left -= 1) {
+      this.at += 1_000;
+      const seen = { at: this.at, replicas, brieflyDown: this.observer.observe(replicas, this.at) };
+      this.seals = updateSeals(this.seals, seen, { stableMs: 300_000, looping: this.looping });
+      this.restarts = updateRestarts(this.restarts, [...this.observer.latest.values()], this.at);
+    }
+    return this;
+  }
+
+  restart(times, down = sealed, working = up, seconds = 5) {
+    for (let left = times; left > 0; left -= 1) this.see(1, working).see(seconds, down).see(20, working);
+    return this;
+  }
+
+  skip(ms) {
+    this.at += ms;
+    return this;
+  }
+
+  get looping() {
+    return openLoops(this.restarts, this.at).map(({ node }) => node);
+  }
+
+  get alert() {
+    return findOpenIncident(this.seals);
+  }
+}
+
+describe('the warning about a restart loop', () => {
+  test('opens at the third short restart, and ends a day after the last', () => {
+    const polls = new Polls().restart(2);
+    expect(polls.looping).toEqual([]);
+    expect(polls.restart(1).looping).toEqual(['vault-0']);
+    polls
+      .skip(23 * hour)
+      .restart(355)
+      .skip(23 * hour)
+      .see(1, up);
+    expect(restartRecord.schema.parse(polls.restarts)).toMatchObject({
+      incidents: [{ restarts: 358, entries: [] }],
+      restarts: [],
+    });
+    expect(polls.looping).toEqual(['vault-0']);
+    expect(polls.skip(hour).see(1, up).restarts.incidents[0].endedAt).toBeDefined();
+    expect(polls.see(1, sealed).alert?.severity).toBe('emergency');
+  });
+
+  test.each([
+    [
+      'restarts that are further apart',
+      (polls) =>
+        polls
+          .restart(2)
+          .skip(24 * hour)
+          .restart(2),
+    ],
+    ['long seals', (polls) => polls.restart(3, sealed, up, 31)],
+    ['a faulty network', (polls) => polls.restart(3, silent)],
+    ['a sealed namespace', (polls) => polls.restart(3, { ...sealed, sealedNamespace: 'team' })],
+    ['a seal whose start nobody saw', (polls) => polls.see(5, sealed).see(20, up).restart(2)],
+    [
+      'a rolling upgrade',
+      (polls) =>
+        polls
+          .see(1, up, standby, standby)
+          .see(15, up, standby, sealed)
+          .see(15, up, sealed, standby)
+          .see(15, sealed, up, standby)
+          .see(15, standby, up, standby),
+    ],
+  ])('doesn’t open for %s', (_, play) => {
+    expect(play(new Polls()).restarts.incidents).toEqual([]);
+  });
+
+  test.each([
+    ['http://vault-0.vault-internal.security.svc:8200', 'kubectl describe -n security pod/vault-0'],
+    ['http://vault.security.svc:8200', 'kubectl describe -n security pods'],
+    ['https://vault.example.com', 'check its log'],
+  ])('says how to find the cause at %s', (address, advice) => {
+    const [loop] = new Polls().restart(3).restarts.incidents;
+    expect(wordsOf(restartLoopCard(loop, address))).toContain(advice);
+  });
+});
+
+describe('in a restart loop', () => {
+  test('a seal is quiet for 30 seconds, and then opens a new incident with a mention', () => {
+    const polls = new Polls().restart(3);
+    const [{ last }, since] = [polls.seals, new Date(polls.at + 1_000).toISOString()];
+    expect(polls.see(10, stopped).see(20, sealed).alert).toBeUndefined();
+    const { alert } = polls.see(1, sealed);
+    expect(alert).toMatchObject({ number: last + 1, since, mentionedAt: new Date(polls.at).toISOString() });
+  });
+
+  test('a moment of health doesn’t start those 30 seconds again', () => {
+    const polls = new Polls().restart(3).see(25, sealed).see(2, up).see(5, sealed);
+    expect(polls.alert?.severity).toBe('emergency');
+  });
+
+  test.each([
+    ['another node’s seal', [sealed, sealed, up]],
+    ['empty storage', [{ state: 'uninitialised' }]],
+    ['a seal migration', [{ ...sealed, isMigrating: true }]],
+    ['an expired certificate', [{ ...silent, certificate: 'expired' }]],
+  ])('%s is reported at once', (_, nodes) => {
+    const polls = new Polls().restart(4);
+    expect(polls.alert).toBeUndefined();
+    expect(polls.see(1, ...nodes).alert).toBeDefined();
+  });
+
+  test('another node’s incident stays open', () => {
+    const polls = new Polls().restart(4).see(1, up, sealed, standby);
+    const { number } = polls.alert;
+    expect(polls.see(1, sealed, sealed, standby).alert).toMatchObject({ number, severity: 'emergency' });
+  });
+
+  test('a node with auto-unseal keeps its own timers', () => {
+    const unsealKey = 'transit key';
+    const polls = new Polls().restart(3, stopped, { ...up, unsealKey });
+    expect([polls.looping, polls.seals.last]).toEqual([['vault-0'], 0]);
+    expect(polls.see(16, { state: 'sealed', unsealKey }, up, standby).alert).toBeDefined();
+  });
+});

@@ -46,7 +46,7 @@ export async function startBot(options: StartOptions): Promise<Bot> {
     surface: slackCardsOnly(slack.surface, options.loaded.configuration.alerts?.channel),
     signer: 'bot',
     answer: (request) => slack.answer(request),
-    connectionCount: () => slack.health().connections,
+    slackHealth: () => slack.health(),
   });
   const shared = { ...options, clock: parts.kubernetes.clock };
   // The watchers start before Slack is connected. Alerts from that period are posted late, with their real times.
@@ -55,6 +55,7 @@ export async function startBot(options: StartOptions): Promise<Bot> {
     checkMember: (user) => slack.checkMember(user),
     cards: surfaceWithVaultCli(slackCardsOnly(slack.surface), parts.connections.productOf),
     isConnected: () => slack.health().connections > 0,
+    checkConnections: (countPods) => slack.checkConnections(countPods),
     refreshHomes: (call) => slack.refreshHomes(call),
   });
   const isReady = (): boolean =>
@@ -73,6 +74,7 @@ export async function startBot(options: StartOptions): Promise<Bot> {
       isReady: isReady(),
       isLeader: watch.role() === 'leader',
       slackConnections: slack.health().connections,
+      isSlackTokenRejected: slack.health().isTokenRejected,
       readings: watch.readings(),
       clusters: clusterAvailability(parts.home.fleet),
     }));

@@ -43,7 +43,7 @@ import { staged } from '../workflows/rotation/staged/staged.ts';
 import { openGit, type StartOptions, serviceSourceOf } from './connect/adapters.ts';
 import { connectFleet, type FleetConnections } from './connect/fleet.ts';
 import { openFleet } from './connect/views.ts';
-import { createDoctorChecks } from './doctor/checks.ts';
+import { type Adapters, createDoctorChecks } from './doctor/checks.ts';
 import { featureParts, features, fromFeatures } from './features.ts';
 import { createMetrics, type Metrics } from './metrics/metrics.ts';
 import { prepareRecords } from './signing-keys.ts';
@@ -55,8 +55,8 @@ interface AssembleOptions {
   readonly signer: Signer;
   /** Answers requests that other bot pods left unanswered. */
   readonly answer?: (request: StoredRequest) => Promise<void>;
-  /** Number of open connections to Slack. Absent in a terminal. */
-  readonly connectionCount?: () => number;
+  /** Absent in a terminal. */
+  readonly slackHealth?: Adapters['slackHealth'];
 }
 
 export type Parts = CommandRunner & {
@@ -96,7 +96,7 @@ export interface CommandRunner {
  */
 export async function assemble(
   options: StartOptions,
-  { surface, signer, answer, connectionCount }: AssembleOptions,
+  { surface, signer, answer, slackHealth }: AssembleOptions,
 ): Promise<Parts> {
   const { loaded, log } = options;
   const { configuration } = loaded;
@@ -165,7 +165,7 @@ export async function assemble(
           git,
           records,
           kinds,
-          connectionCount,
+          slackHealth,
         }),
     alerts: configuration.alerts,
     peopleInVault: configuration.vault.people,

@@ -12,7 +12,7 @@ import type { Operation } from '../../engine/operation.ts';
 import { permissionsFrom } from '../../engine/permissions/check-permission.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import type { DoctorSource } from '../../features/feature.ts';
-import { createSlackDoctorCheck } from '../../interfaces/slack/doctor.ts';
+import { createSlackDoctorCheck, type SlackCheckOptions } from '../../interfaces/slack/doctor.ts';
 import { isListening } from '../../interfaces/web/listen.ts';
 import { webhookPath } from '../../interfaces/web/webhook.ts';
 import { createConfigurationDoctorCheck } from '../../setup/config/doctor.ts';
@@ -32,7 +32,7 @@ import { issuerChecks } from './issuers.ts';
 import { recordChecks } from './record-checks.ts';
 import { unmanagedSecretsCheck } from './unmanaged.ts';
 
-export interface Adapters {
+export interface Adapters extends Pick<SlackCheckOptions, 'slackHealth'> {
   /** The operations that a running bot can resume. */
   readonly kinds?: readonly Operation[];
   /** Each adapter is absent if it isn't configured or couldn't be created. */
@@ -43,8 +43,6 @@ export interface Adapters {
   readonly git?: GitAdapter | undefined;
   /** The store of the bot's signed records. Absent if the signing keys can't be read. */
   readonly records?: RecordStore | undefined;
-  /** Open connections to Slack, in a running bot. */
-  readonly connectionCount?: () => number;
 }
 
 export function createDoctorChecks(
@@ -52,7 +50,7 @@ export function createDoctorChecks(
   parts: Adapters,
 ): readonly DoctorCheck[] {
   const { configuration } = loaded;
-  const { kubernetes, git, records, connectionCount } = parts;
+  const { kubernetes, git, records, slackHealth } = parts;
   const layout = layoutOf(configuration);
   const fleet = isFleetOfOne(layout) ? undefined : parts.fleet;
   const awaitingValues = (call: Call): Promise<ReadonlySet<string>> =>
@@ -77,7 +75,7 @@ export function createDoctorChecks(
             fetch: slackProxyOptions(proxyFor(loaded, 'slack')).fetch,
             people: configuredPeople(loaded),
             log,
-            connectionCount,
+            slackHealth,
           }),
         ]),
     ...(fleet === undefined
@@ -90,7 +88,7 @@ export function createDoctorChecks(
           createStoredRecordInspector(records, recordChecks(parts.kinds)),
           createDataLossCheck(records, layout),
         ]),
-    ...(git === undefined ? [] : [git.inspector(webhookCheckOptions(loaded, connectionCount !== undefined))]),
+    ...(git === undefined ? [] : [git.inspector(webhookCheckOptions(loaded, slackHealth !== undefined))]),
     ...features.flatMap(({ doctorChecks }) => doctorChecks?.(doctorSourceOf(loaded, parts)) ?? []),
   ];
 }

@@ -18,6 +18,7 @@ export interface ReplicaState extends FleetState {
   readonly isReady: boolean;
   readonly isLeader: boolean;
   readonly slackConnections: number;
+  readonly isSlackTokenRejected?: true | undefined;
 }
 
 export interface Metrics {
@@ -45,6 +46,11 @@ const gaugesOfState: readonly GaugeOfState[] = [
     name: 'chatelaine_slack_connections',
     help: 'Number of open Slack connections. If 0, this pod cannot receive Slack requests.',
     read: ({ slackConnections }) => slackConnections,
+  },
+  {
+    name: 'chatelaine_slack_token_rejected',
+    help: '1 if Slack rejected the bot token when this pod last used it. If 1, replace the token.',
+    read: ({ isSlackTokenRejected = false }) => Number(isSlackTokenRejected),
   },
   {
     name: 'chatelaine_leader',

@@ -1,5 +1,6 @@
 /** Builds the background tasks: the trunk's own, and those of the features. */
 
+import { hostname } from 'node:os';
 import { type DailyTestOptions, dailyLoginTestLoops } from '../../changes/login-checks/daily.ts';
 import {
   credentialDeletionLoops,
@@ -9,7 +10,7 @@ import type { Call } from '../../core/async/call.ts';
 import type { Actor } from '../../core/names/names.ts';
 import { viewOfMount } from '../../core/ports/fleet.ts';
 import type { ThreadedSurface } from '../../core/ports/surface.ts';
-import type { Loop } from '../../engine/loops.ts';
+import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import { type AlertChannel, identifyMount, type TaskContext, type Watcher } from '../../features/tasks.ts';
 import { metadataCacheOf } from '../../keys/catalog/metadata-cache.ts';
 import { mentionedUsers, usersWith } from '../../setup/config/load.ts';
@@ -31,6 +32,7 @@ import { type WelcomeOptions, welcomeAdmins } from './welcome.ts';
 
 interface Surfaces extends Pick<TaskContext, 'cards' | 'refreshHomes'> {
   readonly isConnected: () => boolean;
+  readonly checkConnections: (countPods: () => Promise<number>) => Promise<void>;
   /** Returns the actor if the user is currently a full member of the workspace. */
   readonly checkMember: (user: string) => Promise<Actor>;
   /** Posts alerts to Slack. */
@@ -76,6 +78,13 @@ export function startConfiguredWatch(
     signals: {},
   };
   const isReady = (): boolean => surfaces.isConnected() && kubernetes.cluster.health().ready;
+  /** A bot that can't find its own pod may have any number of replicas. */
+  async function countPods(call: Call): Promise<number> {
+    const pods = await kubernetes.workloads.pods({ namespace: configuration.kubernetes.namespace }, call);
+    const own = pods.find(({ name }) => name === hostname())?.owner;
+    if (own === undefined) return Infinity;
+    return pods.filter(({ owner, phase }) => owner?.name === own.name && phase !== 'evicted').length;
+  }
   return startWatch({
     leases: records.leases,
     records,
@@ -92,6 +101,13 @@ export function startConfiguredWatch(
         ...scheduleLoops(context),
         ...channelTasks(context),
         ...erasureLoops(context),
+        everyWhileLeading(context, {
+          name: 'counting Slack connections',
+          everyMs: 2 * 60_000,
+          timeoutMs: undefined,
+          isLeader: () => true,
+          work: (call) => surfaces.checkConnections(() => countPods(call)),
+        }),
         ...workerLoops({ ...context, dispatcher, isReady }),
       ];
     },

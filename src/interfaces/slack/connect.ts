@@ -3,13 +3,11 @@
 import { LRUCache } from 'lru-cache';
 import type { Call } from '../../core/async/call.ts';
 import { untilAborted, waitAtMost } from '../../core/async/promises.ts';
-import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError } from '../../core/errors.ts';
-import type { Log } from '../../core/log.ts';
 import type { Actor } from '../../core/names/names.ts';
 import type { OperationSurface, StoredRequest } from '../../core/ports/surface.ts';
 import type { Dispatcher } from '../dispatcher/dispatcher-interface.ts';
-import { createSlackCall, type Fetch } from './api/client.ts';
+import { createSlackCall } from './api/client.ts';
 import { lightFetch } from './api/light-fetch.ts';
 import { channelUserKey, type SlackContext } from './context.ts';
 import { refreshHomes } from './home-tab.ts';
@@ -21,14 +19,14 @@ import { createPoster } from './messages/post.ts';
 import { createBoltLogger } from './receive/bolt-logger.ts';
 import { createSeenRequests } from './receive/deduplicate.ts';
 import { listen } from './receive/listeners.ts';
-import { createSlackReceiver, type ReceiveOptions, type SlackMode } from './receive/receive.ts';
+import { createSlackReceiver, type ReceiveOptions } from './receive/receive.ts';
 import { createTurnQueue } from './receive/turn-queue.ts';
 import { notifyWithNames, surfaceWithNames } from './renamed-commands.ts';
 import { resumeStoredRequest } from './run-command.ts';
 import { createWorkTracker } from './work-tracker.ts';
 
-export interface SlackOptions extends Pick<ReceiveOptions, 'socketPool'> {
-  readonly mode: SlackMode;
+export interface SlackOptions
+  extends Pick<ReceiveOptions, 'mode' | 'socketPool' | 'fetch' | 'clock' | 'log'> {
   readonly botToken: string;
   /** The workspace to serve. The token must belong to it. Default: the token's workspace. */
   readonly teamId?: string;
@@ -39,13 +37,10 @@ export interface SlackOptions extends Pick<ReceiveOptions, 'socketPool'> {
    * apps in a workspace share one namespace for slash commands.
    */
   readonly commands: Readonly<Record<string, string>>;
-  readonly clock: Clock;
-  readonly log: Log;
   /** The maximum number of message edits per minute, for all cards together. Slack allows about 50. */
   readonly editsPerMinute?: number;
   /** How long `close` waits for running work before it aborts it. */
   readonly drainTimeoutMs?: number;
-  readonly fetch?: Fetch;
   readonly random?: () => number;
 }
 
@@ -60,6 +55,8 @@ export interface SlackAdapter {
   /** Stops receiving, then waits for running work and pending edits. Never throws. */
   close(): Promise<void>;
   health(): SlackHealth;
+  /** Updates `isAppShared`, so call it every few minutes. Changes nothing if Slack doesn't answer. */
+  checkConnections(countPods: () => Promise<number>): Promise<void>;
   /** Returns the actor if the user is currently a full member. Throws not-permitted, slack-unreachable. */
   checkMember(user: string): Promise<Actor>;
 }
@@ -67,6 +64,8 @@ export interface SlackAdapter {
 export interface SlackHealth {
   /** Open connections; with signed HTTP, 1 while listening. */
   readonly connections: number;
+  readonly isAppShared?: true | undefined;
+  readonly isTokenRejected?: true | undefined;
   readonly problems: readonly string[];
 }
 
@@ -89,7 +88,11 @@ const editBacklogWarning = 50;
 export function connectSlack(options: SlackOptions): SlackAdapter {
   const { clock, log, slackApiUrl: apiUrl, fetch = lightFetch } = options;
   const logger = createBoltLogger(log);
-  const client = { token: options.botToken, apiUrl, fetch, logger };
+  let isTokenRejected: true | undefined;
+  const onTokenChecked = (isValid: boolean): void => {
+    isTokenRejected = !isValid || undefined;
+  };
+  const client = { token: options.botToken, apiUrl, fetch, logger, onTokenChecked };
   // Two clients, so that calls that a person is waiting for never queue behind posts, and fail fast.
   const interactive = createSlackCall({ ...client, timeoutMs: interactiveTimeoutMs });
   const posting = createSlackCall({ ...client, timeoutMs: postTimeoutMs });
@@ -118,17 +121,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
     },
   });
   const random = options.random ?? Math.random;
-  const receiver = createSlackReceiver({
-    mode: options.mode,
-    socketPool: options.socketPool,
-    identity,
-    apiUrl,
-    fetch,
-    clock,
-    log,
-    logger,
-    random,
-  });
+  const receiver = createSlackReceiver({ ...options, identity, apiUrl, fetch, logger, random });
   const shutdown = new AbortController();
   const started = Promise.withResolvers<SlackContext>();
   const unacknowledged = createWorkTracker(clock);
@@ -189,9 +182,13 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
       if (!ended) await work.waitUntilIdle(stopTimeoutMs);
       await waitAtMost(clock, flushTimeoutMs, surface.drained());
     },
+    checkConnections: async (countPods) => receiver.checkConnections?.(countPods),
     health: () => ({
       connections: receiver.connectionCount(),
+      isAppShared: receiver.isAppShared?.() || undefined,
+      isTokenRejected,
       problems: [
+        ...(isTokenRejected ? ['Slack rejected the bot token: replace it, then restart the bot'] : []),
         ...[identity.problem()].filter((each) => each !== undefined),
         ...receiver.problems(),
         ...(surface.pending() > editBacklogWarning

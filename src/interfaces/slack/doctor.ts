@@ -23,8 +23,8 @@ export interface SlackCheckOptions {
   readonly slackApiUrl?: string;
   /** User ids in the configuration, each with its key: `groups.platform-admins`. */
   readonly people: ReadonlyMap<string, string>;
-  /** Open connections of a running bot. */
-  readonly connectionCount?: () => number;
+  /** Absent in a terminal. */
+  readonly slackHealth?: () => { readonly connections: number; readonly isAppShared?: true | undefined };
   readonly log: Log;
   readonly fetch?: Fetch;
 }
@@ -43,6 +43,12 @@ const menuUrl = findings.unknown(
   'whether the menus in forms can list secrets',
   'Slack fills them from a separate URL, and doesn’t report whether it is set',
   'Under “Interactivity & Shortcuts”, set the Options Load URL to the same URL as the Request URL.',
+);
+
+const sharedApp = findings.note(
+  'another installation may be using this Slack app, so a command could change the wrong cluster',
+  'Slack keeps counting more connections than this installation’s pods explain',
+  'Give each installation its own Slack app, or let one bot manage all clusters: see docs/clusters.md.',
 );
 
 /** Checks the bot's tokens, their scopes, and the users named in the configuration. */
@@ -152,11 +158,12 @@ function checkScopes(scopes: readonly string[] | undefined): readonly Finding[] 
  * tests the token by requesting a connection URL, but doesn't connect.
  */
 async function inspectAppToken(
-  { mode, appToken, connectionCount }: SlackCheckOptions,
+  { mode, appToken, slackHealth }: SlackCheckOptions,
   callAs: (token: string) => SlackCall,
 ): Promise<readonly Finding[]> {
   if (mode === 'http') return [menuUrl];
-  const up = connectionCount?.() ?? 0;
+  const { connections: up = 0, isAppShared } = slackHealth?.() ?? {};
+  if (isAppShared) return [sharedApp];
   if (up > 0) return [findings.ok('Socket Mode is connected', `${up} connections are open`)];
   const fix = `Create an app-level token with the connections:write scope under “Basic Information” ${appPage}, and enable Socket Mode.`;
   if (appToken === undefined)

@@ -7,7 +7,7 @@ import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { Actor } from '../../core/names/names.ts';
 import type { SlackCall } from './api/client.ts';
-import { SlackError, toSlackError } from './api/errors.ts';
+import { deadTokenCodes, replaceTokenAdvice, SlackError, toSlackError } from './api/errors.ts';
 
 export interface MemberCheck {
   /** Throws not-permitted for anyone but a full member, and slack-unreachable if Slack doesn't identify the user. */
@@ -134,20 +134,22 @@ export function createMemberCheck(options: {
 function ignoreUnknownUser(error: unknown): undefined {
   const slackError = toSlackError(error);
   if (isUnknownPerson(slackError)) return undefined;
-  throw unconfirmedError(`your identity (${slackError.code})`);
+  throw unconfirmedError(`your identity (${slackError.code})`, deadTokenCodes.has(slackError.code));
 }
 
 export function isUnknownPerson({ code }: SlackError): boolean {
   return ['user_not_found', 'user_not_visible', 'users_not_found'].includes(code);
 }
 
-export function unconfirmedError(what: string): ChatelaineError {
+export function unconfirmedError(what: string, isTokenDead = false): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-unreachable',
     activity: 'checking your identity',
     problem: `Slack didn’t confirm ${what}`,
     state: 'Nothing was read or changed.',
-    next: 'Try again in a moment, or run the same command from a terminal.',
+    next: isTokenDead
+      ? replaceTokenAdvice
+      : 'Try again in a moment, or run the same command from a terminal.',
   });
 }
 

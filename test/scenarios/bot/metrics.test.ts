@@ -226,3 +226,17 @@ function externalSecretOf(path: string) {
     },
   };
 }
+
+test('a revoked bot token sets its gauge', async () => {
+  const other = await webOnFreePorts();
+  const own = await startBotWorld({ configuration: { web: other.web } });
+  try {
+    expect(await value('chatelaine_slack_token_rejected', other.port)).toBe(0);
+    for (const method of ['users.info', 'chat.postMessage', 'chat.postEphemeral', 'conversations.open'])
+      own.slack.faults.failing[method] = 'token_revoked';
+    await own.slack.say({ user: people.viewer, channel: channels.media, text: '/secret list' });
+    await becomes('chatelaine_slack_token_rejected', 1, other.port);
+  } finally {
+    await own.close();
+  }
+});

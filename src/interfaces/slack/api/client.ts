@@ -1,7 +1,7 @@
 /** The client for Slack's Web API, limited to the methods listed here. */
 
 import { WebClient, type WebClientOptions } from '@slack/web-api';
-import { toSlackError } from './errors.ts';
+import { deadTokenCodes, toSlackError } from './errors.ts';
 
 export interface ClientOptions {
   readonly token: string;
@@ -10,6 +10,7 @@ export interface ClientOptions {
   readonly logger: NonNullable<WebClientOptions['logger']>;
   /** The timeout for a single attempt. */
   readonly timeoutMs: number;
+  readonly onTokenChecked?: (isValid: boolean) => void;
 }
 
 export type Fetch = NonNullable<WebClientOptions['fetch']>;
@@ -27,8 +28,11 @@ export function createSlackCall(options: ClientOptions): SlackCall {
   const client = new WebClient(options.token, clientOptions(options));
   return async (method, args) => {
     try {
-      return await client.apiCall(method, args);
+      const answer = await client.apiCall(method, args);
+      options.onTokenChecked?.(true);
+      return answer;
     } catch (error) {
+      if (deadTokenCodes.has(toSlackError(error).code)) options.onTokenChecked?.(false);
       throw toSlackError(error);
     }
   };

@@ -92,7 +92,18 @@ export function describeSlackFailure(error: unknown, activity: string, state: st
   });
 }
 
+export const deadTokenCodes: ReadonlySet<string> = new Set([
+  'invalid_auth',
+  'not_authed',
+  'token_revoked',
+  'token_expired',
+  'account_inactive',
+]);
+
+export const replaceTokenAdvice = 'An admin must replace the bot’s Slack token, then restart the bot.';
+
 function adviceFor(code: string): string {
+  if (deadTokenCodes.has(code)) return replaceTokenAdvice;
   return /scope|auth|token|account|access|permission|not_allowed/.test(code)
     ? 'Check that the Slack app is installed and has the required scopes.'
     : 'Try again. If it fails again, check the bot’s logs.';

@@ -1,27 +1,24 @@
 /** Sets up Bolt to receive Slack's requests, over Socket Mode or HTTP. */
 
-import { App, type Logger, type Receiver, SocketModeReceiver } from '@slack/bolt';
+import { App, type Receiver, SocketModeReceiver } from '@slack/bolt';
 import type { Dispatcher } from 'undici';
 import { waitAtMost } from '../../../core/async/promises.ts';
 import type { Clock } from '../../../core/clock.ts';
 import { ChatelaineError, describeUnknown } from '../../../core/errors.ts';
 import type { Log } from '../../../core/log.ts';
-import { clientOptions, type Fetch } from '../api/client.ts';
+import { type ClientOptions, clientOptions } from '../api/client.ts';
 import { describeSlackFailure } from '../api/errors.ts';
 import type { Identity } from '../identity.ts';
 import { createHttpReceiver } from './http-receiver.ts';
-import { superviseConnection } from './socket.ts';
+import { type OpenConnection, openConnection, superviseConnection } from './socket.ts';
 
-export interface ReceiveOptions {
+export interface ReceiveOptions extends Omit<ClientOptions, 'token' | 'timeoutMs' | 'onTokenChecked'> {
   readonly mode: SlackMode;
   readonly identity: Identity;
-  readonly apiUrl?: string | undefined;
-  readonly fetch?: Fetch | undefined;
   /** Opens the Socket Mode connections. Default: they are direct. */
   readonly socketPool?: Dispatcher | undefined;
   readonly clock: Clock;
   readonly log: Log;
-  readonly logger: Logger;
   readonly random: () => number;
 }
 
@@ -32,6 +29,8 @@ export type SlackMode =
 
 export interface SlackReceiver {
   readonly app: App;
+  checkConnections?(countPods: () => Promise<number>): Promise<void>;
+  isAppShared?(): boolean;
   /** Throws slack-refused if Slack refuses the token; while Slack is down, it keeps trying. */
   start(): Promise<void>;
   stop(): Promise<void>;
@@ -71,16 +70,35 @@ function receiveOverSockets(options: ReceiveOptions, appToken: string): SlackRec
     receiver.init(app);
     return receiver;
   };
+  let latest = 0;
+  const onOpen = ({ others }: OpenConnection): void => {
+    latest = Math.max(latest, others);
+  };
+  let streak = 0;
   let connections: ReturnType<typeof superviseConnection>[] = [];
   const stop = async (): Promise<void> => {
     await Promise.all(connections.map((connection) => connection.stop()));
   };
   return {
     app,
+    // Slack only counts connections when one opens, which is just when old ones linger. So a surplus must be
+    // confirmed by two more counts in a row. A surplus of one may be another pod that is counting.
+    async checkConnections(countPods) {
+      const expected = connectionNames.length * (latest > connectionNames.length ? await countPods() : 1);
+      if (latest > expected) {
+        const extra = await openConnection(createReceiver(), clock).catch(() => undefined);
+        if (extra === undefined) return;
+        latest = extra.others;
+        await extra.close();
+      }
+      streak = latest > expected + 1 ? streak + 1 : 0;
+      if (streak === 2) log.warn({ count: latest }, 'another installation may be using this Slack app');
+    },
+    isAppShared: () => streak >= 2,
     async start() {
       await app.init();
       connections = connectionNames.map((name) =>
-        superviseConnection({ name, createReceiver, clock, log, random }),
+        superviseConnection({ name, createReceiver, clock, log, random, onOpen }),
       );
       try {
         const anyUp = Promise.any(connections.map(({ firstUp }) => firstUp));

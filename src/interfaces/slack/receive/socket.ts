@@ -1,11 +1,12 @@
 /** Keeps a Socket Mode connection to Slack open. */
 
 import type { SocketModeReceiver } from '@slack/bolt';
+import { z } from 'zod';
 import { type Backoff, backoff } from '../../../core/async/backoff.ts';
 import { waitAtMost } from '../../../core/async/promises.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log.ts';
-import { SlackError, toSlackError } from '../api/errors.ts';
+import { deadTokenCodes, SlackError, toSlackError } from '../api/errors.ts';
 
 export interface SuperviseOptions {
   readonly name: string;
@@ -15,6 +16,7 @@ export interface SuperviseOptions {
   readonly log: Log;
   /** Returns a number from 0 to 1, used as jitter so that bot pods don't all reconnect at the same time. */
   readonly random: () => number;
+  readonly onOpen: (connection: OpenConnection) => void;
 }
 
 export interface Connection {
@@ -32,6 +34,8 @@ export interface Connection {
 
 /** One Socket Mode connection, after Slack's `hello`. */
 export interface OpenConnection {
+  /** How many other connections the Slack app had when this one opened. 0 if Slack didn't say. */
+  readonly others: number;
   /** Resolves when Slack announces that it will close the connection: time to open another. */
   readonly closingSoon: Promise<void>;
   readonly closed: Promise<void>;
@@ -48,11 +52,7 @@ const lingerMs = 10_000;
  * The error codes with which Slack refuses the app or its token. They make startup fail, because retrying won't help.
  */
 const permanentErrorCodes = new Set([
-  'invalid_auth',
-  'not_authed',
-  'token_revoked',
-  'token_expired',
-  'account_inactive',
+  ...deadTokenCodes,
   'missing_scope',
   'not_allowed_token_type',
   'link_disabled',
@@ -89,6 +89,7 @@ export function superviseConnection(options: SuperviseOptions): Connection {
       return recordFailure(toSlackError(error), failures);
     }
     open.add(connection);
+    options.onOpen(connection);
     up = true;
     problem = undefined;
     settleFirst.resolve();
@@ -156,10 +157,14 @@ const openTimeoutMs = 20_000;
 export async function openConnection(
   { client }: SocketModeReceiver,
   clock: Clock,
-  stopped: Promise<void>,
+  stopped: Promise<void> = new Promise(() => undefined),
 ): Promise<OpenConnection> {
   const closed = new Promise<void>((resolve) => client.on('disconnected', () => resolve()));
   const closingSoon = new Promise<void>((resolve) => interceptDisconnectWarning(client, resolve));
+  let others = 0;
+  client.once('ws_message', (data: unknown) => {
+    others = (parseNotice(data)?.num_connections ?? 1) - 1;
+  });
   const close = async (): Promise<void> => {
     await waitAtMost(clock, closeTimeoutMs, client.disconnect());
   };
@@ -180,7 +185,7 @@ export async function openConnection(
     await close();
     throw toSlackError(error);
   }
-  return { closingSoon, closed, close };
+  return { others, closingSoon, closed, close };
 }
 
 type Client = SocketModeReceiver['client'];
@@ -196,20 +201,19 @@ function interceptDisconnectWarning(client: Client, leave: () => void): void {
   if (handlers.length === 0) return;
   client.removeAllListeners('ws_message');
   client.on('ws_message', (data: unknown, isBinary: boolean) => {
-    if (isDisconnectWarning(data)) leave();
+    const { type, reason } = parseNotice(data) ?? {};
+    if (type === 'disconnect' && (reason === 'warning' || reason === 'refresh_requested')) leave();
     else for (const handle of handlers) handle(data, isBinary);
   });
 }
 
-function isDisconnectWarning(data: unknown): boolean {
-  if (typeof data !== 'string' || !data.includes('"disconnect"')) return false;
+const Notice = z.object({ type: z.string(), reason: z.string(), num_connections: z.int() }).partial();
+
+function parseNotice(data: unknown): z.infer<typeof Notice> | undefined {
+  if (typeof data !== 'string' || !/"(?:hello|disconnect)"/.test(data)) return undefined;
   try {
-    const message = JSON.parse(data) as { readonly type?: unknown; readonly reason?: unknown };
-    return (
-      message.type === 'disconnect' &&
-      (message.reason === 'warning' || message.reason === 'refresh_requested')
-    );
+    return Notice.parse(JSON.parse(data));
   } catch {
-    return false;
+    return undefined;
   }
 }

@@ -13,7 +13,7 @@ describe('metrics', () => {
 
   async function valuesOf(readings: ReplicaState['readings']): Promise<Readonly<Record<string, number>>> {
     const { samples } = parseMetrics(await metrics.read({ ...leader, readings }));
-    const ofReplica = /_(?:ready|connections|leader|total|bucket|sum|count)$/;
+    const ofReplica = /_(?:ready|connections|rejected|leader|total|bucket|sum|count)$/;
     return Object.fromEntries(
       samples.filter(({ name }) => !ofReplica.test(name)).map(({ series, value }) => [series, value]),
     );

@@ -261,3 +261,51 @@ describe('signed HTTP', () => {
     await expect(bot.start(dispatcher)).rejects.toMatchObject({ code: 'config-invalid' });
   });
 });
+
+test('a revoked bot token is reported until Slack accepts it again', async () => {
+  const { slack, bot } = await startBot();
+  slack.faults.failing['users.info'] = 'internal_error';
+  await expect(bot.checkMember(robin.user)).rejects.toThrow('internal_error');
+  expect(bot.health().isTokenRejected).toBeUndefined();
+  slack.faults.failing['users.info'] = 'token_revoked';
+  await slack.say({ ...robin, text: '/secret list' });
+  await expect
+    .poll(() => everything(slack.conversation(robin.user, robin.channel)))
+    .toContain('must replace');
+  expect(bot.health().problems.join()).toContain('rejected the bot token');
+  delete slack.faults.failing['users.info'];
+  await bot.checkMember(robin.user);
+  expect(bot.health().isTokenRejected).toBeUndefined();
+});
+
+test.each([
+  ['another installation', [1, 1, 1], true, 1],
+  ['a second pod', [2, 2], undefined, 0],
+  ['old pods that linger at two updates', [1, 2, 1], undefined, 0],
+  ['a surplus that has ended', [1, 1, 2], undefined, 1],
+])('two more connections, from %s', async (_, podCounts, isShared, warnings) => {
+  const { slack } = await startBot();
+  const { bot, logged } = await startBeside(slack.apiUrl);
+  for (const pods of podCounts) await bot.checkConnections(async () => pods);
+  expect(bot.health().isAppShared).toBe(isShared);
+  expect(logged.filter(({ message }) => message.includes('another installation'))).toHaveLength(warnings);
+});
+
+test('connections that have closed since Slack counted them are no other installation', async () => {
+  const old = await startBot();
+  const { bot } = await startBeside(old.slack.apiUrl);
+  old.slack.disconnect('refresh_requested', 'all');
+  await old.slack.until(() => old.slack.connections >= 7, 'new connections');
+  await old.bot.close();
+  await waitFor(() => old.slack.connections === 2, 'the old connections to close', 15_000);
+  await bot.checkConnections(async () => 1);
+  await bot.checkConnections(async () => 1);
+  expect(bot.health().isAppShared).toBeUndefined();
+}, 30_000);
+
+async function startBeside(slackApiUrl: string) {
+  const other = await prepareBot({ slackApiUrl, clock: fastClock(4) });
+  await other.bot.start(other.dispatcher);
+  await waitFor(() => other.bot.health().connections === 2, 'two connections', 8_000);
+  return other;
+}

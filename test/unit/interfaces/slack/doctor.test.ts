@@ -89,7 +89,7 @@ test('tokens that can’t be read are left to the configuration’s findings', a
 });
 
 test('an open connection verifies the app token', async () => {
-  const found = await inspect({ appToken: 'xapp-revoked', connectionCount: () => 2 });
+  const found = await inspect({ appToken: 'xapp-revoked', slackHealth: () => ({ connections: 2 }) });
   expect(found).toContainEqual(
     expect.objectContaining({
       state: 'ok',
@@ -127,4 +127,9 @@ test('a user whom Slack couldn’t look up isn’t called a member', async () =>
         : fetch(url, init),
   });
   expect(found.filter(({ what }) => what.includes('configured users'))).toMatchObject([{ isNotRun: true }]);
+});
+
+test('a shared Slack app is only a note', async () => {
+  const found = await inspect({ slackHealth: () => ({ connections: 2, isAppShared: true }) });
+  expect(found.find(({ what }) => what.includes('another installation'))?.state).toBe('note');
 });

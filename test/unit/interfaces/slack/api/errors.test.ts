@@ -3,9 +3,9 @@ import { describeSlackFailure, SlackError } from '../../../../../src/interfaces/
 
 test.each([
   ['missing_scope', 'scopes'],
-  ['invalid_auth', 'scopes'],
-  ['token_revoked', 'scopes'],
-  ['account_inactive', 'scopes'],
+  ['invalid_auth', 'token'],
+  ['token_revoked', 'token'],
+  ['account_inactive', 'token'],
   ['access_denied', 'scopes'],
   ['no_permission', 'scopes'],
   ['not_allowed', 'scopes'],

@@ -122,6 +122,8 @@ export interface LastSync {
   readonly applied: readonly AppliedObject[];
   /** The objects that the sync left in the cluster although they are no longer in Git. */
   readonly notPruned: readonly AppliedObject[];
+  /** The first hook that hasn't ended, or object that isn't healthy yet. Its kind and name are safe to show. */
+  readonly awaited: Pick<AppliedObject, 'kind' | 'name'> | undefined;
 }
 
 export interface ApplicationSet extends PlainObjectName {
@@ -483,6 +485,10 @@ function lastSyncOf({ operationState }: Status): LastSync | undefined {
       ...withStatus('').filter(({ hookPhase }) => hookPhase === 'Succeeded'),
     ],
     notPruned: withStatus('PruneSkipped'),
+    awaited: syncResult.resources.find(
+      ({ hookPhase, kind, name }) =>
+        hookPhase === 'Running' && /^\w{1,63}$/.test(kind) && ResourceName.safeParse(name).success,
+    ),
   };
 }
 

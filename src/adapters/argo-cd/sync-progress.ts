@@ -62,7 +62,7 @@ function hookProgress(
   const what = `${nameObject(object)} is a hook of ${nameApplication(application)}`;
   if (isRemoved) return blocked(`${what}, and Argo CD doesn’t prune hooks. Delete it yourself`);
   if (sync !== undefined && isFailing(application, sync)) return failedSync(application, sync);
-  if (application.isSyncing) return runningSync(application);
+  if (application.isSyncing) return runningSync(application, sync);
   if (sync?.applied.some((each) => isSameAppliedObject(each, object)) === true) return { state: 'applied' };
   return blocked(`${what}, and a changed hook doesn’t start a sync. Run \`${syncCommand(application)}\``);
 }
@@ -71,7 +71,7 @@ function outOfSync(compared: ComparedApplication, entry: ManagedResource): SyncP
   const { application, sync, isAutomated } = compared;
   const what = nameApplication(application);
   if (sync !== undefined && isFailing(application, sync)) return failedSync(application, sync);
-  if (application.isSyncing) return runningSync(application);
+  if (application.isSyncing) return runningSync(application, sync);
   if (entry.requiresPruning && needsManualPrune(compared, entry))
     return blocked(
       `${what} doesn’t delete ${nameObject(entry)} automatically. Sync it with pruning in Argo CD, or run \`${syncCommand(application)} --prune\``,
@@ -93,11 +93,19 @@ function outOfSync(compared: ComparedApplication, entry: ManagedResource): SyncP
       );
 }
 
-function runningSync(application: Application): SyncProgress {
+/** Argo CD runs one sync at a time, so one that never ends holds up every later commit. */
+function runningSync(application: Application, own: LastSync | undefined): SyncProgress {
   const what = nameApplication(application);
-  return /waiting for pruning confirmation/i.test(application.lastSync?.message ?? '')
-    ? blocked(`${what} is waiting for someone to confirm the pruning in Argo CD`)
-    : { state: 'pending', what: `${what} is still syncing` };
+  const { message = '', phase, awaited } = application.lastSync ?? {};
+  if (/waiting for pruning confirmation/i.test(message))
+    return blocked(`${what} is waiting for someone to confirm the pruning in Argo CD`);
+  if (phase !== 'Running') return { state: 'pending', what: `${what} is still syncing` };
+  const waiting = awaited === undefined ? '' : `, and is waiting for ${awaited.kind} ${awaited.name}`;
+  const rest =
+    own === undefined
+      ? `an earlier commit${waiting}. If that sync is stuck, end it with \`argocd app terminate-op ${formatObjectName(application)}\``
+      : `this change${waiting}`;
+  return { state: 'pending', what: `${what} is still syncing ${rest}` };
 }
 
 /**

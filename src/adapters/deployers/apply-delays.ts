@@ -21,6 +21,9 @@ const slowFactor = 8;
 /** After this multiple of `failureGraceMs`, a queue is unlikely to explain an unanswered request. */
 const stoppedFactor = 40;
 
+/** This is several times Argo CD's polling interval, and the usual timeout of Flux's health checks. */
+const overdueMs = 20 * 60_000;
+
 /** The pause between checks grows to this multiple of `pollMs`, because a person may take days to act. */
 const maxPollFactor = 30;
 
@@ -29,10 +32,13 @@ export class ApplyDelays {
   readonly #onDelay: CommitToApply['onDelay'];
   #current: { readonly state: Delay['state']; readonly since: number } | undefined;
   #reported: string | undefined;
+  /** When the wait began, or last needed a person. The time that a person takes doesn't make the deployer overdue. */
+  #waitingSince: number;
 
   constructor(timing: Timing, onDelay: CommitToApply['onDelay']) {
     this.#timing = timing;
     this.#onDelay = onDelay;
+    this.#waitingSince = timing.clock.monotonic();
   }
 
   readonly intervalMs = (pauses: number): number =>
@@ -43,13 +49,21 @@ export class ApplyDelays {
     const { clock, failureGraceMs } = this.#timing;
     if (this.#current?.state !== state) this.#current = { state, since: clock.monotonic() };
     const lastedMs = clock.monotonic() - this.#current.since;
-    if (lastedMs < this.#graceMs(state)) return false;
+    const isOverdue = state === 'pending' && clock.monotonic() - this.#waitingSince >= overdueMs;
+    if (!isOverdue && lastedMs < this.#graceMs(state)) return false;
     const needsPerson =
       state === 'blocked' || (state === 'unanswered' && lastedMs >= failureGraceMs * stoppedFactor);
-    const report = `${needsPerson} ${what}`;
-    if (state !== 'unconfirmed' && report !== this.#reported) await this.#onDelay?.({ what, needsPerson });
-    this.#reported = report;
+    if (needsPerson) this.#waitingSince = clock.monotonic();
+    if (state !== 'unconfirmed') await this.#report(what, needsPerson, isOverdue);
     return true;
+  }
+
+  async #report(reason: string, isBlocked: boolean, isOverdue: boolean): Promise<void> {
+    const what = isOverdue ? `this is taking much longer than usual: ${reason}` : reason;
+    const report = `${isBlocked} ${what}`;
+    if (report !== this.#reported)
+      await this.#onDelay?.({ what, needsPerson: isBlocked || isOverdue, isOverdue });
+    this.#reported = report;
   }
 
   #graceMs(state: Delay['state']): number {

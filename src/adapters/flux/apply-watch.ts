@@ -178,8 +178,7 @@ export class ApplyWatch {
     // Flux acknowledges a request only after its health checks, and reports `Progressing` until then.
     if (hasOpenRequest(object) && ready.reason !== 'Progressing')
       return this.#waitForController(`${what} has not applied it yet`, 'kustomize');
-    const message = ready.message === '' ? '' : `: ${ready.message}`;
-    return this.#wait(`${what} has not applied it yet${message}`);
+    return this.#wait(`${what} has not applied it yet${describeActivity(kustomization)}`);
   }
 
   #reportFailure(what: string, { reason, message }: ReadyCondition, commit?: CommitId): StepResult {
@@ -231,6 +230,12 @@ function hasOpenRequest(object: unknown): boolean {
   const { metadata, status } = Requested.safeParse(object).data ?? {};
   const mark = metadata?.annotations?.[ownAnnotations.reconcile];
   return mark !== undefined && mark !== status?.lastHandledReconcileAt;
+}
+
+function describeActivity({ ready, namespace, name }: Kustomization): string {
+  if (ready.message !== '') return `: ${ready.message}`;
+  if (ready.reason !== 'Progressing') return '';
+  return `: it is still reconciling, and likely waiting for a health check. For details, run \`kubectl describe kustomization -n ${namespace} ${name}\``;
 }
 
 function describeRead(kind: FluxKind, name: ObjectName): string {

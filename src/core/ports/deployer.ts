@@ -265,6 +265,8 @@ export interface ApplyDelay {
   /** The reason and the remedy, without the last full stop. It never quotes the deployer. */
   readonly what: string;
   readonly needsPerson: boolean;
+  /** Set if a person is needed only because the wait has lasted far longer than usual. */
+  readonly isOverdue?: boolean;
 }
 
 export type ApplyOutcome =

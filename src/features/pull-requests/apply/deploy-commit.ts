@@ -143,15 +143,15 @@ export function describeManualApply(why: string, { path }: ApplyState['object'],
 
 /**
  * Shows on the card why the change hasn't been applied yet. If a person has to act, it also notifies the requester,
- * once for each reason.
+ * once for each reason. An overdue wait counts as one reason, whatever the deployer is waiting for.
  */
-async function showDelay(context: ApplyContext, { what, needsPerson }: ApplyDelay): Promise<void> {
+async function showDelay(context: ApplyContext, { what, needsPerson, isOverdue }: ApplyDelay): Promise<void> {
   await releasePath(context);
   await saveApplied(context, { state: needsPerson ? 'waiting' : 'working', text: what });
   const { progress } = context.state;
   if (!needsPerson || progress.proposal === undefined) return;
   const name = `delay ${createHash('sha256').update(what).digest('hex').slice(0, 8)}`;
-  await context.reply(replyFor(context.actor, delayNotice(progress)), name);
+  await context.reply(replyFor(context.actor, delayNotice(progress)), isOverdue ? 'is overdue' : name);
 }
 
 /** The values are written by now, and a wait of days mustn't block a rotation of the path, as after a leak. */

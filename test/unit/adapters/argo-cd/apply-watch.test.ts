@@ -286,3 +286,16 @@ test('suspects a stopped controller if a refresh stays unanswered', async () => 
   const { delays } = await watch(() => compared(before, [synced], { metadata }));
   expect(delays.at(-1)).toMatch(/^blocked: .* application controller is running/);
 });
+
+test.each([
+  [before, 'migrate', /an earlier commit, and is waiting for Job migrate\. .*terminate-op argocd\/web`$/],
+  [before, '`CANARY`', /an earlier commit\. If/],
+  [merge, 'migrate', /this change, and is waiting for Job migrate$/],
+])('a running sync says what it is waiting for (%#)', async (revision, name, expected) => {
+  const resources = [synced, { kind: 'Job', name, hookPhase: 'Running', message: leaky }];
+  const { delays } = await watch(
+    compared(merge, [outOfSync], lastSync('Running', revision, { resources, message: leaky })),
+  );
+  expect(delays).toEqual([expect.stringMatching(expected)]);
+  expect(delays.join()).not.toContain('CANARY');
+});

@@ -65,9 +65,15 @@ test.each([
 });
 
 test('doesn’t take long health checks for a stopped controller', async () => {
-  expect(await watch({ reason: 'Progressing' })).toEqual({ state: 'applied', notices: [] });
+  expect(await watch({ reason: 'Progressing' })).toEqual({
+    state: 'applied',
+    notices: [expect.stringMatching(/longer than usual: .* health check/)],
+  });
 });
 
 test('stops waiting for an OCI artifact that names no commit', async () => {
-  expect(await watch({ source: 'OCIRepository', applied: '' })).toMatchObject({ state: 'late' });
+  expect(await watch({ source: 'OCIRepository', applied: '', reason: 'Progressing' })).toEqual({
+    state: 'late',
+    notices: [],
+  });
 });

@@ -81,7 +81,7 @@ async function showDeploying({ stored, deployer, messages, memory, call }: Phase
   const card = awaitingDeployerCard(stored.record.progress, deployer.name, delay);
   await messages.show(stored.record, card, call);
   if (delay?.needsPerson !== true || memory.notifiedDelay === delay) return;
-  await messages.reply(stored.record, card, 'is not applied', call);
+  await messages.reply(stored.record, card, delay.isOverdue ? 'is overdue' : 'is not applied', call);
   memory.notifiedDelay = delay;
 }
 
@@ -133,9 +133,9 @@ async function ensureDeployed(context: PhaseContext, commit: CommitId): Promise<
 
 async function deploy(context: PhaseContext, commit: CommitId): Promise<void> {
   const { record } = context.stored;
-  // The request outlasts this check, so it needs its own deadline.
+  // The request outlasts this check, so it needs its own deadline, which leaves time for the wait to become overdue.
   const call = {
-    signal: AbortSignal.timeout(context.applyMs),
+    signal: AbortSignal.timeout(2 * context.applyMs),
     requestId: record.requestId,
     actor: record.actor,
   };

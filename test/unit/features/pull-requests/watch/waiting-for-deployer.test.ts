@@ -40,3 +40,20 @@ test('with no deployer, a change that the cluster can’t show is not a success'
     expect.stringMatching(/can’t confirm that commit \w+ was applied/i),
   ]);
 });
+
+test('an overdue wait notifies once, although its reason changes', async () => {
+  const harness = openGitHarness();
+  const sync = Promise.withResolvers<void>();
+  harness.flux.held = sync.promise;
+  await harness.ask('secret new media/jellyseerr token --category application');
+  harness.gitHost.merge(1);
+  await harness.follow(() => harness.flux.asked.length > 0);
+  const before = harness.replies.size;
+  for (const what of ['it waits for a Job', 'it waits for a Deployment'])
+    await harness.flux.asked[0].wanted.onDelay({ what, needsPerson: true, isOverdue: true });
+  expect(harness.replies.size).toBe(before + 1);
+
+  harness.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#token']));
+  sync.resolve();
+  await harness.follow(() => harness.messages[0]?.at(-1).state === 'success');
+});

@@ -2,7 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
-import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
+import { adviceOf, type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { locate } from '../../core/names/locate.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { GitHost, Proposal } from '../../core/ports/git-host.ts';
@@ -58,7 +58,7 @@ export function createFirstValueCheck({
         isFor(record, record.progress.properties) ||
         isFor(record.revised ?? {}, record.revised?.shown?.properties),
     );
-    if (waiting !== undefined) throw notApprovedYet(revisedProgress(waiting));
+    if (waiting !== undefined) throw await notApprovedYet(revisedProgress(waiting), gitHost, call);
     if (gitHost === undefined) return;
     const check = async (record: ProposalRecord): Promise<void> => {
       const { proposal } = record.progress;
@@ -107,11 +107,25 @@ function assertEditIsKnown(record: ProposalRecord, pull: Proposal): void {
   });
 }
 
-function notApprovedYet({ properties: keys, proposal, target }: ProposalProgress): ChatelaineError {
+/** While the Git host can't be read, the record may be outdated, and the approval may already have been given. */
+async function notApprovedYet(
+  { properties: keys, proposal, target }: ProposalProgress,
+  gitHost: GitHost | undefined,
+  call: Call,
+): Promise<ChatelaineError> {
+  const refusal = { code: 'not-permitted', activity: 'checking the approval' } as const;
+  const held = `the initial value for ${listInProse(keys)} can’t be written until`;
+  const request = `pull request #${proposal?.number ?? 0}`;
+  try {
+    if (proposal !== undefined) await gitHost?.proposal(proposal.number, call);
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    const problem = `${held} Chatelaine can check ${request}: ${error.problem}`;
+    return errorBeforeChange({ ...refusal, problem, next: adviceOf(error) });
+  }
   return errorBeforeChange({
-    code: 'not-permitted',
-    activity: 'checking the approval',
-    problem: `the initial value for ${listInProse(keys)} can’t be written until someone else approves pull request #${proposal?.number ?? 0}`,
+    ...refusal,
+    problem: `${held} someone else approves ${request}`,
     next: `The value will be written automatically once the pull request is approved. See ${proposal?.url ?? target}`,
   });
 }

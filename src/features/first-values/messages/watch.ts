@@ -14,8 +14,10 @@ import { journals } from '../../../engine/journal/entry.ts';
 import type { View } from '../../../engine/operation.ts';
 import { existingKeyNames, existingKeys } from '../../../keys/selection/existing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
+import type { ProposalRecord } from '../../../workflows/proposals/proposal.ts';
+import { isInMount, qualifiedTarget } from '../../../workflows/proposals/views.ts';
 import { duplicateCard, IncidentStore, type SharedMonitorOptions } from '../../alerts/exports.ts';
-import type { TaskSignals } from '../../tasks.ts';
+import type { TaskContext, TaskSignals } from '../../tasks.ts';
 import { type AppSecrets, failingSince, findCrowds, findWaitingApps, hasNeverSynced } from '../apps.ts';
 import { findFormerPaths, lacksOf, withFormerPaths } from '../move-in/former-paths.ts';
 import { hasEveryPath } from '../offer/needs.ts';
@@ -35,6 +37,7 @@ import {
 
 export interface OfferWatchOptions extends Omit<SharedMonitorOptions, 'rules' | 'chain'> {
   readonly ports: View;
+  readonly gitops?: TaskContext['gitops'];
   readonly instance: string | undefined;
   readonly mention: readonly Actor[];
   /** How long an ExternalSecret must fail before it gets a message. */
@@ -64,6 +67,8 @@ export class OfferWatch {
   });
   /** Until when the alert may wait, for each ExternalSecret that lacks a value and has never synced. */
   #deadlines: ReadonlyMap<string, number> = new Map();
+  /** The requests that will write values to this mount. Their own messages say what they are waiting for. */
+  #requests: readonly ProposalRecord[] = [];
   #journalsReadAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: OfferWatchOptions) {
@@ -101,8 +106,13 @@ export class OfferWatch {
       [...lacking].filter((name) => unsynced.has(name)),
       apps,
     );
+    const requested = this.#requests
+      .map((each) => qualifiedTarget(this.#options.ports, each, each.progress.target))
+      .filter((name) => unsynced.has(name));
     return new Set(
-      [...coveredNames(this.store.state), ...synced, ...undecided].filter((name) => lacking.has(name)),
+      [...coveredNames(this.store.state), ...synced, ...undecided, ...requested].filter((name) =>
+        lacking.has(name),
+      ),
     );
   }
 
@@ -150,13 +160,16 @@ export class OfferWatch {
   }
 
   async #observe(lacking: ReadonlySet<string>, call: Call): Promise<SeenApps> {
-    const { ports, clock, waitMs, data } = this.#options;
+    const { ports, clock, waitMs, data, gitops } = this.#options;
     const at = clock.now();
     const hasLostData = data()?.isLost === true;
     const waiting = findWaitingApps(ports).filter((app) =>
       app.some((each) => lacking.has(formatObjectName(each))),
     );
     const crowds = findCrowds(ports, waiting);
+    this.#requests = ((await gitops?.proposals.list(call)) ?? [])
+      .map(({ record }) => record)
+      .filter((each) => each.sources.length > 0 && isInMount(ports, each));
     const settled = this.#namesWithoutLookup();
     const budget = { left: hasLostData ? 0 : maxLookups };
     const apps: WaitingApp[] = [];
@@ -199,6 +212,7 @@ export class OfferWatch {
       app.map(({ uid, reads, templateInputs, prefixedInputs, namespace, targetSecret }) => [
         [uid, reads, templateInputs, prefixedInputs],
         ports.workloads.workloadsUsing(namespace, targetSecret).map(({ name }) => name),
+        this.#hasRequest(reads),
       ]),
     );
     const known = this.#offers.get(key);
@@ -219,7 +233,7 @@ export class OfferWatch {
     const context = { ...ports, records, clock, call };
     const offer = await buildOffer(context, app, noChanges);
     if (offer === undefined) return (await hasEveryPath(context, app)) ? 'complete' : 'refused';
-    if (await this.#hasLoss(offer, call)) return 'refused';
+    if (this.#hasRequest(offer.paths) || (await this.#hasLoss(offer, call))) return 'refused';
     const { found, gaps } = await findFormerPaths(context, lacksOf(offer), 'background');
     // Release 0.7.0 couldn't read a message's record that has `isByKeys`.
     const similar = offer.similar?.map(({ key }) => ({ key }));
@@ -229,6 +243,10 @@ export class OfferWatch {
       ({ isOwn, isByKeys }) => isOwn && !isByKeys,
     );
     return gaps.length === 0 ? advised : { ...advised, isFormerUnchecked: true };
+  }
+
+  #hasRequest(places: readonly Pick<ProposalRecord, 'path'>[]): boolean {
+    return this.#requests.some((request) => places.some(({ path }) => path === request.path));
   }
 
   /** Another ExternalSecret may have synced these values, so that its Secret has their last copy. */

@@ -26,7 +26,7 @@ export async function reportingGitFailures(context: PhaseContext, check: () => P
 }
 
 async function showFailure(
-  { stored: { record }, operations, messages, call }: PhaseContext,
+  { stored: { record }, operations, messages, cluster, secretSync, call }: PhaseContext,
   error: ChatelaineError,
 ): Promise<void> {
   // Once the 'apply' operation has started, the message is its own.
@@ -40,4 +40,7 @@ async function showFailure(
     ],
   });
   await messages.show(record, card, call);
+  // A new ExternalSecret that is already in the cluster now waits for its values, and gets no other message.
+  if (record.progress.change === 'new' && cluster.health().ready && secretSync.externalSecret(record.object))
+    await messages.reply(record, card, 'is not checked', call);
 }

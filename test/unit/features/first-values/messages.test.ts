@@ -11,13 +11,14 @@ import { wordsOf } from '../../../support/read-card.ts';
 import { recordsIn } from '../../../support/records.ts';
 import { app, call, openNewApp, waitingSecret } from './new-app.ts';
 
-function openWatch({ waitMs = 3_000, reads = ['#SESSION_SECRET'] } = {}) {
+function openWatch({ waitMs = 3_000, reads = ['#SESSION_SECRET'], requests = [] } = {}) {
   const world = openNewApp(reads);
   const { cluster, leases, view } = world.harness;
   const data = { isLost: false, isIntact: true, verify: async () => data.isIntact };
   let laterMs = 0;
   const watch = new OfferWatch({
     ports: view,
+    gitops: { proposals: { list: async () => requests } },
     records: recordsIn(leases),
     clock: { ...clock, now: () => Date.now() + laterMs, monotonic: () => laterMs },
     waitMs,
@@ -300,4 +301,17 @@ test('a message says if the other paths couldn’t be listed', async () => {
   harness.vault.fails.set('list', fault('vault-denied'));
   await check();
   expect(cards()[0].lines.at(-1)).toContain('couldn’t check every other path');
+});
+
+test.each([
+  ['its own ExternalSecret needs no alert', app, [app]],
+  ['another reader gets the usual alert', 'home/other', []],
+])('a path gets no offer while it has an open request, and %s', async (_, target, covered) => {
+  const requests = [{ record: { path: app, sources: [{}], progress: { target } } }];
+  const { check, cards } = openWatch({ requests });
+  expect(await check()).toEqual(covered);
+  expect(cards()).toEqual([]);
+  requests.pop();
+  await check();
+  expect(cards()).toHaveLength(1);
 });

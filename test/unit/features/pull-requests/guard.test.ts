@@ -80,3 +80,16 @@ test('an approval counts only in its own mount', async () => {
   expect(await targets(other)).toEqual(['staging:media/ombi']);
   expect(await targets(main)).toEqual([]);
 });
+
+test('with a dead token, the refusal names the request and the fault instead of asking for approval', async () => {
+  const fault = gitHostFault('forge-denied');
+  const check = createFirstValueCheck({
+    gitops: services(main, { progress: { properties: ['token'], proposal: { number: 7 } } }),
+    gitHost: { proposal: () => Promise.reject(fault) } as never,
+  });
+  await expect(check('media/ombi' as never, ['token' as never], call)).rejects.toMatchObject({
+    code: 'not-permitted',
+    problem: expect.stringContaining(`can check pull request #7: ${fault.problem}`),
+    next: fault.next,
+  });
+});

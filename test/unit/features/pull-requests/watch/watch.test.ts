@@ -168,3 +168,12 @@ test('the message only mentions an outage of the Git host after five minutes', a
   onTestFinished(() => later.mockRestore());
   await harness.follow(() => titleOf(harness).endsWith('can’t check the pull request'));
 });
+
+test('a refused token notifies the requester once the new ExternalSecret is in the cluster', async () => {
+  const harness = openGitHarness();
+  await harness.ask(ask);
+  harness.gitHost.fails.set('proposal', Array(10_000).fill(fault('forge-denied')));
+  harness.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
+  await harness.follow(() => harness.replies.size > 0);
+  expect(JSON.stringify([...harness.replies.values()])).toContain('can’t check the pull request');
+});

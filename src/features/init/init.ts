@@ -43,6 +43,7 @@ import {
   isClusterReachable,
 } from './survey-report.ts';
 import { findVaultCa, hasPrivateCa, vaultCaFile } from './vault/authority.ts';
+import { chooseNodeNames } from './vault/node-names.ts';
 import { withDrafts } from './worker/drafts.ts';
 
 /**
@@ -68,7 +69,10 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   const chart = await chooseChart(options, survey, chosen, vault.store);
   const existing = installation?.configuration;
   const caFile = chart.vaultCa && vaultCaFile;
-  const facts = { survey, ...vault, isStoreChosen: prompt.hasAnswer('store'), caFile, ...layout, existing };
+  const writesVault = isReadable(chosen) && existing?.['vault'] === undefined;
+  const replicas = writesVault ? await chooseNodeNames(options, vault.replicas) : vault.replicas;
+  const isStoreChosen = prompt.hasAnswer('store');
+  const facts = { survey, ...vault, replicas, isStoreChosen, caFile, ...layout, existing };
   const collected = await collectAnswers(options, context, chosen, {
     known: variables.complete({ ...existing }),
     review: (offersPullRequests) => askReview(options, facts, chosen, { variables, offersPullRequests }),

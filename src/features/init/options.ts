@@ -42,6 +42,8 @@ export interface InitPorts {
     vaultNamespace: string | undefined,
     call: Call,
   ): Promise<Discovered>;
+  /** The DNS names of the verified certificate at the user's own Vault URL. Empty if there is none. */
+  certificateNames(call: Call): Promise<readonly string[]>;
   readonly authority: AuthoritySources;
   /** Absent unless the user is logged in to Vault. */
   readonly vault: VaultLogin | undefined;

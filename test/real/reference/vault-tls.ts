@@ -11,11 +11,10 @@ import type { Machine } from './machine.ts';
 const caName = 'Homelab CA';
 const serverName = 'vault.security.svc';
 
-/** No address of a pod or a Service is among them, so a client that connects to one fails as in a real cluster. */
+/** As in most clusters, a node's name that ends in `.svc` isn't among them, nor is a pod's or a Service's address. */
 const otherNames = [
   'vault-active.security.svc',
   '*.vault-internal',
-  '*.vault-internal.security.svc',
   '*.vault-internal.security.svc.cluster.local',
   '127.0.0.1',
 ];

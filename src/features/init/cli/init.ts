@@ -13,15 +13,18 @@ import { openSettings } from '../../../adapters/clients/vault/settings.ts';
 import { openSurveyor, type Surveyor } from '../../../adapters/cluster/survey.ts';
 import { ownTopology } from '../../../adapters/topology/topology.ts';
 import { findVaultBarrier } from '../../../adapters/vault/barrier.ts';
+import { fetchCertificateNames } from '../../../adapters/vault/certificate-names.ts';
 import { describeIgnoredVariables, withIgnoredVariables } from '../../../app/connect/ignored-variables.ts';
 import { findKubeconfig, resolveUserPath } from '../../../app/connect/own-kubeconfig.ts';
 import {
   readOwnAddress,
   readOwnNetwork,
+  readOwnRoute,
   readOwnSetting,
   readOwnToken,
 } from '../../../app/connect/vault-cli.ts';
 import type { Call } from '../../../core/async/call.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import type { ChatelaineError } from '../../../core/errors.ts';
 import { decodeText } from '../../../core/formats/yaml.ts';
 import { ClusterName } from '../../../core/names/names.ts';
@@ -111,6 +114,11 @@ async function runSetup(options: InstallOptions, read: InitArguments): Promise<n
         await vault?.close();
       }
     },
+    certificateNames: (call) =>
+      attempt(call, async () => {
+        const route = readOwnRoute(options.env, readOwnAddress(options.env) ?? '');
+        return route?.address.startsWith('https:') ? fetchCertificateNames({ ...route, clock }, call) : [];
+      }).recover(() => []),
     authority: {
       ofStore: async (store, call) => (await cluster()).storeAuthority(store, call),
       ownFile: readOwnSetting(options.env, 'CACERT'),

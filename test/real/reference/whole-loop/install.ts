@@ -1,6 +1,7 @@
 /** Tests that Flux installs what `init` wrote. */
 
 import { expect } from 'vitest';
+import { parse } from 'yaml';
 import { app } from '../../../../playground/slack/seed.ts';
 import { allOfGit } from '../../gitops-world.ts';
 import { isReady, listPods } from '../../pods/pod.ts';
@@ -8,6 +9,7 @@ import { until } from '../../servers/until.ts';
 import { networkPolicies } from '../installation.ts';
 import { testConfig } from '../platform.ts';
 import { ask } from '../slack.ts';
+import { nodes } from '../vault.ts';
 import { paths, untilReady } from './flux.ts';
 import type { Release } from './releases.ts';
 import { appsFolder } from './repository.ts';
@@ -16,14 +18,25 @@ import { editYaml, type Loop, push } from './setup.ts';
 /** The directory that `init` chooses for the bot's release. */
 export const botFolder = `${appsFolder}/chatelaine/chatelaine/app`;
 
+/** The only names of the nodes that Vault's certificate has and that the bot can resolve. */
+export const certifiedReplicas = nodes.map((name) => ({
+  name,
+  address: `https://${name}.vault-internal.security.svc.cluster.local:8200`,
+}));
+
 export async function install(loop: Loop): Promise<void> {
   expect(loop.initOutput).toContain('Vault uses a private CA');
+  expect(loop.initOutput).toContain('The certificate at VAULT_ADDR is valid');
+  const release = parse(await loop.person.type(`cat ${botFolder}/helmrelease.yaml`));
+  expect(release.spec.values.config.vault.replicas).toEqual(certifiedReplicas);
   await pushBot(loop, loop.releases.current);
   const history = (await allOfGit(loop, loop.homelab)).map(({ text }) => text).join('\n');
   expect(history).toMatch(/bot-token: ENC\[/);
   for (const token of [app.botToken, app.appToken, loop.gitea.bot.token])
     expect(history).not.toContain(token);
   await expectHealthy(loop);
+  const status = await ask(loop, '/vault status');
+  for (const node of nodes) expect(status).toMatch(new RegExp(`${node} +(?:active|standby)`));
   await networkPolicies(loop);
 }
 

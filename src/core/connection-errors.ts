@@ -1,5 +1,7 @@
 /** Interprets the error codes of failed network connections. */
 
+import { z } from 'zod';
+
 /** The codes for a tunnel that a proxy didn't open. */
 export const proxyErrorCodes = {
   unreachable: 'PROXY_UNREACHABLE',
@@ -82,6 +84,14 @@ export function certificateProblemOf(error: unknown): 'expired' | 'untrusted' | 
   const code = codeOf(error) ?? '';
   if (code === 'CERT_HAS_EXPIRED') return 'expired';
   return certificateCode.test(code) && code !== 'ERR_TLS_HANDSHAKE_TIMEOUT' ? 'untrusted' : undefined;
+}
+
+/** The host names and IP addresses of a certificate that Node rejected for its name. The server chose this text. */
+export function certificateNamesOf(error: unknown): string[] | undefined {
+  if (codeOf(error) !== 'ERR_TLS_CERT_ALTNAME_INVALID') return undefined;
+  const { data } = z.object({ cert: z.object({ subjectaltname: z.string() }) }).safeParse(error);
+  const names = data?.cert.subjectaltname.match(/(?<=(?:^|, )(?:DNS|IP Address):)[\w*.:-]{1,253}(?=, |$)/g);
+  return names?.slice(0, 40);
 }
 
 /** Whether the host answered that nothing listens at the port. */

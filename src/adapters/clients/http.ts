@@ -4,6 +4,7 @@ import type { Dispatcher } from 'undici';
 import { type Backoff, backoff } from '../../core/async/backoff.ts';
 import { type Clock, finishedReason } from '../../core/clock.ts';
 import {
+  certificateNamesOf,
   certificateProblemOf,
   describeConnectionError,
   isRefusedConnection,
@@ -218,6 +219,8 @@ export interface HttpResponse {
   readonly status: number;
   readonly body: unknown;
   readonly isJson: boolean;
+  /** Set if a Go server, such as Vault, or nginx answered that this port only accepts TLS. */
+  readonly needsTls?: true;
   header(name: string): string | undefined;
 }
 
@@ -238,7 +241,8 @@ export async function sendOnce(
     dispatcher.dispatch({ origin, path: pathname + search, method, headers, body, reset: false }, collector);
     const { status, headers: received, text } = await collector.response;
     const content = wantsText === true ? { body: text, isJson: false } : parseJson(text);
-    return { status, ...content, header: (name) => firstOf(received[name]) };
+    const needsTls = status === 400 && /HTTP request (?:to an|was sent to) HTTPS/.test(text ?? '');
+    return { status, ...content, ...(needsTls && { needsTls }), header: (name) => firstOf(received[name]) };
   } catch (error) {
     // Drop the original error, because it contains the token and the secret value.
     const { isUnsent, why } = describeConnectionError(error);
@@ -274,11 +278,13 @@ export class NoResponse extends Error {
   readonly isTls: boolean;
   readonly isRefused: boolean;
   readonly certificate: ReturnType<typeof certificateProblemOf>;
+  readonly certificateNames: string[] | undefined;
 
   /** Keeps only facts about `error`, and never the error itself. */
   constructor(isSent: boolean, why: string, error?: unknown) {
     super(why);
     this.certificate = certificateProblemOf(error);
+    this.certificateNames = certificateNamesOf(error);
     this.isTls = isTlsFailure(error);
     this.isRefused = isRefusedConnection(error);
     this.isSent = isSent;

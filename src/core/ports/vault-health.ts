@@ -3,7 +3,14 @@
 import { botCommand } from '../cards/bot-command.ts';
 import type { Inline } from '../cards/card.ts';
 import { shell } from '../cards/shell-command.ts';
-import { type CertificateProblem, podTarget, type Replica, type VaultFault } from './vault.ts';
+import { addressCoveredBy } from '../names/vault-address.ts';
+import {
+  type CertificateProblem,
+  podTarget,
+  type Replica,
+  type TlsMismatch,
+  type VaultFault,
+} from './vault.ts';
 
 export const certificateTitles: Readonly<Record<CertificateProblem, string>> = {
   expired: 'Vault’s TLS certificate has expired',
@@ -18,6 +25,36 @@ export const certificateAdvice: Readonly<Record<CertificateProblem, string>> = {
   untrusted:
     'The certificate or its CA was likely replaced. Check that it names this host, and that the bot’s `caFile` and the secret stores have its CA.',
 };
+
+/** Says how to correct a node's address, or else `vault.address`. Undefined if there is no mismatch. */
+export function mismatchAdvice(
+  { certificateNames: names, needsTls }: TlsMismatch,
+  { name, address = '' }: Partial<Pick<Replica, 'name' | 'address'>> = {},
+): readonly Inline[] | undefined {
+  const isListed = name !== URL.parse(address)?.hostname;
+  const setting = isListed ? `the address of ${name} in \`vault.replicas\`` : '`vault.address`';
+  if (needsTls) {
+    const url = address === '' ? 'its https:// URL' : { code: address.replace(/^http:/, 'https:') };
+    return [`Vault requires TLS. Set ${setting} to `, url, '. For a private CA, also set `vault.caFile`.'];
+  }
+  if (names === undefined) return undefined;
+  const covered = addressCoveredBy(address, names) ?? address;
+  return [
+    'The certificate doesn’t cover the configured host. Its names include ',
+    { code: names.slice(0, 8).join(', ') },
+    `. Set ${setting} to `,
+    covered === address ? 'a URL that the certificate covers' : { code: covered },
+    ', or add the host to the certificate.',
+  ];
+}
+
+/** The commands have no address, because the configured one leads to the proxy. */
+export const hiddenSealAdvice: readonly Inline[] = [
+  'Vault may be sealed: a proxy likely answered, and proxies often skip sealed nodes. To check, run ',
+  shell`bao status`,
+  ' in each Vault pod or on each server. If it is waiting for unseal keys, each key holder must run this there: ',
+  shell`bao operator unseal`,
+];
 
 export const noLeaderAdvice =
   'The nodes are unsealed, but haven’t elected a leader. They have likely lost their quorum: check that they can reach each other on the cluster port (8201 by default), and that their storage works. See docs/runbooks/lost-quorum.md.';
@@ -85,11 +122,13 @@ export function describeFault({ cause }: Pick<VaultFault, 'cause'>): string {
 
 /** `active` is the active node, whose log has the cause. */
 export function faultAdvice(
-  { cause }: Pick<VaultFault, 'cause'>,
+  fault: Omit<VaultFault, 'why'>,
   active: Pick<Replica, 'address'> | undefined,
   shown?: 'in-doctor',
 ): readonly Inline[] {
-  const { advice, next } = texts[cause];
+  const mismatch = mismatchAdvice(fault);
+  if (mismatch !== undefined) return mismatch;
+  const { advice, next } = texts[fault.cause];
   if (next === undefined || (next === 'doctor' && shown === 'in-doctor')) return [advice];
   if (next === 'doctor') return [`${advice} To narrow it down, run `, botCommand('vault doctor')];
   return [`${advice} `, ...logAdvice(active?.address)];

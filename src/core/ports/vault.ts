@@ -317,7 +317,14 @@ export function isExpiringSoon({ versions }: Pick<SecretMetadata, 'versions'>, n
   return expiresAt !== undefined && (expiresAt === 'unknown' || expiresAt - now < expiryWarningMs);
 }
 
-export interface Replica {
+/** Set if an address doesn't fit the server's TLS setup. */
+export interface TlsMismatch {
+  /** The names in a certificate that doesn't cover the address. */
+  readonly certificateNames?: string[];
+  readonly needsTls?: boolean;
+}
+
+export interface Replica extends TlsMismatch {
   readonly name: string;
   readonly address: string;
   readonly state: 'active' | 'standby' | 'sealed' | 'uninitialised' | 'unreachable';
@@ -350,12 +357,14 @@ export interface Replica {
   readonly isRefused?: boolean;
   /** Set if the node is unreachable because of its TLS certificate. */
   readonly certificate?: CertificateProblem;
+  /** Set if a proxy likely answered in place of the node. */
+  readonly isProxyError?: boolean;
 }
 
 export type CertificateProblem = 'expired' | 'untrusted';
 
 /** Why a Vault that has an active node doesn't work. vault-health.ts describes each cause. */
-export interface VaultFault {
+export interface VaultFault extends TlsMismatch {
   readonly cause:
     | 'requests-failing'
     | 'requests-hanging'

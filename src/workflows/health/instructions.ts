@@ -11,7 +11,14 @@ import {
   unsealNamespaceAdvice,
   type VaultFault,
 } from '../../core/ports/vault.ts';
-import { certificateAdvice, faultAdvice, logAdvice, noLeaderAdvice } from '../../core/ports/vault-health.ts';
+import {
+  certificateAdvice,
+  faultAdvice,
+  hiddenSealAdvice,
+  logAdvice,
+  mismatchAdvice,
+  noLeaderAdvice,
+} from '../../core/ports/vault-health.ts';
 import {
   cannotJoinAdvice,
   cutOffAdvice,
@@ -21,9 +28,9 @@ import {
   migrationAdvice,
   removedAdvice,
 } from '../../core/ports/vault-nodes.ts';
-import { plural } from '../../core/text.ts';
-import { canBeUnsealed, needsUnsealKeys, type UnsealableReplica } from './seal-state.ts';
-import { autoUnsealLine, rejectedCertificateOf, sealedNamespaceOf } from './wording.ts';
+import { listInProse, plural } from '../../core/text.ts';
+import { canBeUnsealed, needsUnsealKeys } from './seal-state.ts';
+import { autoUnsealLine, sealedNamespaceOf } from './wording.ts';
 
 export function lastCheckLines(fault: VaultFault | undefined): readonly string[] {
   return fault === undefined ? [] : [`Last check: ${fault.why}.`];
@@ -86,9 +93,10 @@ function unsealLines(
 
 function deadNodeLines(replicas: readonly BrokenReplica[], addresses: Addresses): readonly Text[] {
   const hasSilentPod = replicas.some(
-    ({ name, state, certificate }) =>
+    ({ name, state, certificate, needsTls }) =>
       state === 'unreachable' &&
       certificate === undefined &&
+      !needsTls &&
       podTarget(addresses.get(name) ?? '') !== undefined,
   );
   return hasSilentPod && replicas.some(({ state }) => state === 'active') ? [deadNodeAdvice] : [];
@@ -123,8 +131,8 @@ function adviceWithoutKeys(
   names: readonly Inline[],
   addresses: Addresses,
 ): readonly Text[] {
-  const certificate = rejectedCertificateOf(replicas);
-  if (certificate !== undefined) return [[...names, certificateAdvice[certificate]]];
+  const [tls, ...moreTls] = tlsLines(replicas, addresses);
+  if (tls !== undefined) return [[...names, ...tls], ...moreTls];
   if (replicas.every(({ state }) => state === 'standby'))
     return [[...names, `${noLeaderAdvice} `, ...logAdvice([...addresses.values()][0])]];
   const key = autoUnsealLine(replicas);
@@ -137,14 +145,23 @@ function adviceWithoutKeys(
   return [[...names, ...first], ...rest, ...exitLines(replicas)];
 }
 
+/** Explains the first node with a TLS problem. Nodes usually share their setup, so the others are only named. */
+function tlsLines(replicas: readonly BrokenReplica[], addresses: Addresses): readonly (readonly Inline[])[] {
+  const [first, ...others] = replicas.filter(({ certificate, needsTls }) => certificate ?? needsTls);
+  const advice = first && mismatchAdvice(first, { name: first.name, address: addresses.get(first.name) });
+  if (advice === undefined) return first?.certificate ? [[certificateAdvice[first.certificate]]] : [];
+  const rest = listInProse(others.map(({ name }) => name));
+  return rest === '' ? [advice] : [advice, [`For the fix for ${rest}, run `, botCommand('vault doctor')]];
+}
+
 /** A Raft node exits when a write to its disk fails, so the bot sees that only as a node that doesn't answer. */
 function exitLines(replicas: readonly BrokenReplica[]): readonly Text[] {
   const has = (wanted: Replica['state']): boolean => replicas.some(({ state }) => state === wanted);
-  return has('unreachable') && !has('active')
-    ? [
-        'A node that doesn’t answer is likely stopped or cut off. Vault also exits if it can’t write to its storage, or runs out of memory.',
-      ]
-    : [];
+  if (!has('unreachable') || has('active')) return [];
+  if (replicas.some(({ isProxyError, unsealKey }) => isProxyError && !unsealKey)) return [hiddenSealAdvice];
+  return [
+    'A node that doesn’t answer is likely stopped or cut off. Vault also exits if it can’t write to its storage, or runs out of memory.',
+  ];
 }
 
 /**
@@ -230,7 +247,7 @@ function describeHoldersNeeded(replica: BrokenReplica, people: number): string {
   return `${held}. Unsealing requires ${left}${more} keys${call}. Each key holder must run this command`;
 }
 
-type BrokenReplica = UnsealableReplica & Pick<Replica, 'unseal' | 'certificate' | 'isMigrating' | 'isCutOff'>;
+type BrokenReplica = Omit<Replica, 'address'>;
 
 function keysEntered({ unseal }: BrokenReplica): number {
   return unseal?.given ?? 0;

@@ -6,6 +6,11 @@ import { vaultFaultCauses } from '../../core/ports/vault-health.ts';
 import { storedAs } from '../../engine/records/stored-names.ts';
 import { incidentFields, shortText, timestamp } from './incident.ts';
 
+const tlsMismatch = {
+  certificateNames: z.array(shortText).max(40).optional(),
+  needsTls: z.boolean().optional(),
+};
+
 export const ObservedReplica = z.strictObject({
   /** The node's name from the configuration, or Vault's host if the configuration lists no nodes. */
   name: z.string().max(253),
@@ -20,6 +25,8 @@ export const ObservedReplica = z.strictObject({
   sealedNamespace: shortText.optional(),
   why: shortText.optional(),
   certificate: z.enum(['expired', 'untrusted']).optional(),
+  ...tlsMismatch,
+  isProxyError: z.boolean().optional(),
   /** Since when the node has been down, in whichever state. */
   downSince: timestamp.optional(),
 });
@@ -92,7 +99,9 @@ export const SealState = z.strictObject({
   /** The incidents that are open or not fully published, oldest first. */
   incidents: z.array(SealIncident).max(20),
   /** Why Vault doesn't work although a node is active, and when the bot first saw that. */
-  fault: z.strictObject({ cause: z.enum(vaultFaultCauses), why: shortText, since: timestamp }).optional(),
+  fault: z
+    .strictObject({ cause: z.enum(vaultFaultCauses), why: shortText, since: timestamp, ...tlsMismatch })
+    .optional(),
   /** Open incidents about a `fault`, as they are stored: see stored-faults.ts. */
   faultIncidents: z.array(SealIncident).max(20).optional(),
 });

@@ -1,7 +1,7 @@
 /** Describes the state of Vault's nodes in words. */
 
 import type { Text } from '../../core/cards/card.ts';
-import type { CertificateProblem, ExpiringCertificate, Replica, VaultFault } from '../../core/ports/vault.ts';
+import type { ExpiringCertificate, Replica, VaultFault } from '../../core/ports/vault.ts';
 import {
   certificateTitles,
   describeFault,
@@ -125,7 +125,7 @@ export function describeProblem({ replicas }: ReplicaStates): string {
 /** Returns text like `Vault is sealed and can’t serve secrets`, or undefined while an active node has no fault. */
 export function describeOutage(replicas: ReplicaStates['replicas'], fault?: VaultFault): string | undefined {
   if (replicas.some(({ state }) => state === 'active')) return fault && describeFault(fault);
-  const certificate = rejectedCertificateOf(replicas);
+  const certificate = replicas.find((each) => each.certificate !== undefined)?.certificate;
   return certificate !== undefined && mayBeActive(replicas)
     ? certificateTitles[certificate]
     : describeMissingLeader(replicas);
@@ -138,10 +138,6 @@ function describeMissingLeader(replicas: ReplicaStates['replicas']): string {
   if (mayBeActive(replicas)) return `${has('standby') ? 'The Vault leader' : 'Vault'} can’t be reached`;
   const problem = has('sealed') ? 'is sealed' : has('uninitialised') ? 'is not initialised' : 'has no leader';
   return `Vault ${problem} and can’t serve secrets`;
-}
-
-export function rejectedCertificateOf(replicas: ReplicaStates['replicas']): CertificateProblem | undefined {
-  return replicas.find((each) => each.certificate !== undefined)?.certificate;
 }
 
 export function sealedNamespaceOf(replicas: ReplicaStates['replicas']): string | undefined {

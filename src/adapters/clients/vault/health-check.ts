@@ -143,8 +143,7 @@ export class HealthCheck {
     const { connection, address, namespace } = this.#options;
     return this.#limited(async (signal) => {
       const answer = await sendAnonymousRequest({ ...connection, address, namespace }, signal);
-      if (answer instanceof NoResponse)
-        return { cause: causeOfSilence(answer, signal), why: `Vault ${answer.why}` };
+      if (answer instanceof NoResponse) return faultOfSilence(answer, signal);
       if (!isServed(answer)) return faultOfResponse(answer);
       // A single connection may have failed, or have reached a node that isn't active.
       return { cause: cause === 'writes-failing' && status === 503 ? 'unreachable' : cause, why: problem };
@@ -162,13 +161,16 @@ export class HealthCheck {
 
 type Failure = Pick<ChatelaineError, 'problem' | 'status'>;
 
-function causeOfSilence({ certificate, isSent }: NoResponse, signal: AbortSignal): VaultFault['cause'] {
-  if (certificate !== undefined) return `certificate-${certificate}`;
-  return isSent && signal.aborted ? 'requests-hanging' : 'unreachable';
+function faultOfSilence(error: NoResponse, signal: AbortSignal): VaultFault {
+  const { certificate, certificateNames, isSent } = error;
+  const why = `Vault ${error.why}`;
+  if (certificate !== undefined) return { cause: `certificate-${certificate}`, why, certificateNames };
+  return { cause: isSent && signal.aborted ? 'requests-hanging' : 'unreachable', why };
 }
 
 function faultOfResponse(response: HttpResponse): VaultFault {
-  const { status } = response;
+  const { status, needsTls } = response;
+  if (needsTls) return { cause: 'unreachable', why: 'Vault requires TLS', needsTls };
   if (status === 429) return { cause: 'rate-limited', why: 'Vault or its proxy answered with HTTP 429' };
   if (isRedirect(status)) return { cause: 'unreachable', why: `the answer was a redirect (HTTP ${status})` };
   if (!isFromVault(response))

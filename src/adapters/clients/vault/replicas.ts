@@ -5,6 +5,7 @@ import type { Clock } from '../../../core/clock.ts';
 import type { Replica } from '../../../core/ports/vault.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
 import { type HttpResponse, NoResponse, type Request, type Transport, withTimeout } from '../http.ts';
+import { isFromVault } from './errors.ts';
 import { Leader, SealStatus } from './schemas.ts';
 
 export interface ReplicaAddress {
@@ -54,9 +55,8 @@ async function fetchReplica(
   // Only unsealed nodes need the leader status, but nearly all are unsealed, so send both requests at once.
   const [sealResponse, leaderResponse] = await Promise.all([get('sys/seal-status'), get('sys/leader')]);
   const seal = SealStatus.safeParse(sealResponse.body).data;
-  if (sealResponse.status !== 200 || seal === undefined) {
-    throw new NoResponse(true, `returned a response that isn’t from Vault (HTTP ${sealResponse.status})`);
-  }
+  if (sealResponse.status !== 200 || seal === undefined)
+    return { ...replica, state: 'unreachable', ...failureOfResponse(sealResponse) };
   const { version, cluster_name: clusterName } = seal;
   return {
     ...replica,
@@ -114,8 +114,16 @@ function unsealKeyOf({ type, recovery_seal: isAuto }: z.infer<typeof SealStatus>
   return unsealKeys[type] ?? (isNamed ? `KMS key (${type})` : 'KMS key');
 }
 
-function failureOf(error: unknown): Pick<Replica, 'why' | 'certificate' | 'isRefused'> {
+function failureOfResponse(response: HttpResponse): Pick<Replica, 'why' | 'needsTls' | 'isProxyError'> {
+  const { status, needsTls } = response;
+  if (needsTls) return { why: 'requires TLS', needsTls };
+  // Some ingresses drop a route that has no ready backend, and then answer 404.
+  const isProxyError = (status >= 500 || status === 404) && !isFromVault(response);
+  return { why: `returned a response that isn’t from Vault (HTTP ${status})`, isProxyError };
+}
+
+function failureOf(error: unknown): Pick<Replica, 'why' | 'certificate' | 'certificateNames' | 'isRefused'> {
   if (!(error instanceof NoResponse)) return { why: 'couldn’t be queried' };
-  const { why, certificate, isRefused } = error;
-  return { why, ...(certificate && { certificate }), ...(isRefused && { isRefused }) };
+  const { why, certificate, certificateNames, isRefused } = error;
+  return { why, ...(certificate && { certificate, certificateNames }), ...(isRefused && { isRefused }) };
 }

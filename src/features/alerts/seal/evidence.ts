@@ -139,6 +139,6 @@ export class VaultEvidence {
   }
 }
 
-function confirmed({ cause, why }: VaultFault, since: string): ServiceEvidence {
-  return { cause, why: why.slice(0, 300), since };
+function confirmed(fault: VaultFault, since: string): ServiceEvidence {
+  return { ...fault, why: fault.why.slice(0, 300), since };
 }

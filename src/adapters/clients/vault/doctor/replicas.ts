@@ -5,7 +5,12 @@ import type { Text } from '../../../../core/cards/card.ts';
 import { checkClock } from '../../../../core/ports/clock-skew.ts';
 import { type Finding, findingsFor } from '../../../../core/ports/doctor.ts';
 import { type Replica, unsealCommand, unsealNamespaceAdvice } from '../../../../core/ports/vault.ts';
-import { certificateAdvice, noLeaderAdvice } from '../../../../core/ports/vault-health.ts';
+import {
+  certificateAdvice,
+  hiddenSealAdvice,
+  mismatchAdvice,
+  noLeaderAdvice,
+} from '../../../../core/ports/vault-health.ts';
 import {
   cannotJoinAdvice,
   cutOffAdvice,
@@ -81,12 +86,8 @@ function checkReplica(replica: Replica, all: readonly Replica[]): readonly Findi
     return [report(`${name} is not initialised`, `reported by ${address}`, emptyNodeAdvice(replica, all))];
   if (isCutOff)
     return [findings.note(`${name} is cut off from the leader`, `reported by ${address}`, cutOffAdvice)];
-  if (state === 'unreachable') {
-    return [
-      report(`${name} can't be reached`, `${address} ${why ?? 'didn’t respond'}`, reachAdvice(replica)),
-    ];
-  }
-  return [];
+  if (state !== 'unreachable') return [];
+  return [report(`${name} can't be reached`, `${address} ${why ?? 'didn’t respond'}`, reachAdvice(replica))];
 }
 
 function unsealAdvice({ name, address, unsealKey, isMigrating, isRemoved }: Replica): Text {
@@ -109,10 +110,13 @@ function emptyNodeAdvice({ name, address }: Replica, all: readonly Replica[]): T
   ];
 }
 
-function reachAdvice({ certificate }: Replica): string {
-  return certificate === undefined
-    ? 'Check vault.address and vault.replicas, the Vault pod, and any network policy between the bot and Vault.'
-    : certificateAdvice[certificate];
+function reachAdvice(replica: Replica): Text {
+  if (replica.isProxyError) return hiddenSealAdvice;
+  const advice =
+    replica.certificate === undefined
+      ? 'Check vault.address and vault.replicas, the Vault pod, and any network policy between the bot and Vault.'
+      : certificateAdvice[replica.certificate];
+  return mismatchAdvice(replica, replica) ?? advice;
 }
 
 function describe(replicas: readonly Replica[]): string {

@@ -5,7 +5,8 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { startHttpStandIn } from '../../../../../playground/http-stand-in.ts';
 import { makeCertificate } from './make-certificate.ts';
 import { call, jellyfin } from './names.ts';
 import { faultOf, openWorld, type World } from './world.ts';
@@ -88,4 +89,27 @@ test('reports which CA file can’t be read', async () => {
     code: 'config-invalid',
     problem: '/nowhere/ca.crt can’t be read',
   });
+});
+
+test('reports the names of a certificate that doesn’t cover the address', async () => {
+  const others = Array.from({ length: 50 }, (_, index) => `node-${index}.test`);
+  const invalid = ['<!channel>', 'a, DNS:forged.test, b', 'a`b', 'a'.repeat(254)];
+  const served = makeCertificate('*.vault.test', { otherNames: [...invalid, '192.0.2.1', ...others] });
+  front?.setSecureContext(served);
+  await writeFile(`${caFile}.other`, served.cert);
+  world = await openWorld({ vault: { address, caFile: `${caFile}.other`, replicas: [] } });
+  const certificateNames = ['*.vault.test', '192.0.2.1', ...others.slice(0, 38)];
+  expect(await world.adapter.vault.replicas(call())).toMatchObject([{ certificateNames }]);
+  expect(await world.adapter.vault.fault(call())).toMatchObject({ certificateNames });
+});
+
+test.for([
+  ['Client sent an HTTP request to an HTTPS server.', true],
+  ['Bad Request', undefined],
+] as const)('“%s” means that Vault requires TLS: %s', async ([body, needsTls]) => {
+  const server = await startHttpStandIn('vault', () => ({ status: 400, body }));
+  onTestFinished(() => server.close());
+  world = await openWorld({ vault: { address: server.url, replicas: [] } });
+  expect((await world.adapter.vault.replicas(call()))[0]?.needsTls).toBe(needsTls);
+  expect((await world.adapter.vault.fault(call()))?.needsTls).toBe(needsTls);
 });

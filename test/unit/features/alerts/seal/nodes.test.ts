@@ -173,3 +173,39 @@ test('after a failed auto-unseal, a Service isn’t named as a pod to delete', (
     'Check the Vault log for the cause, fix it, then restart Vault.',
   );
 });
+
+describe('an address that doesn’t fit Vault’s TLS setup', () => {
+  const certificate = 'untrusted';
+
+  test.for<[Partial<Replica>, RegExp]>([
+    [
+      { certificate, certificateNames: ['*.vault-internal.security.svc.cluster.local'] },
+      /\*\.vault-internal.*vault\.replicas.*vault-2\.vault-internal\.security\.svc\.cluster\.local:8200/,
+    ],
+    [{ certificate, certificateNames: ['other.test'] }, /other\.test.*a URL that the certificate covers/],
+    [{ needsTls: true }, /requires TLS.*https:\/\/vault-2\./],
+  ])('a node with %j gets a correction', async ([facts, advice]) => {
+    for (const message of await messagesFor(nodes({ state: 'unreachable', ...facts })))
+      expect(message).toMatch(advice);
+  });
+
+  test('the alert names vault.address if the nodes answer', () => {
+    const since = new Date(0).toISOString();
+    const evidence = {
+      cause: 'certificate-untrusted' as const,
+      why: '',
+      since,
+      certificateNames: ['a.test'],
+    };
+    const state = updateSeals(initialSealState, { at: 0, replicas: nodes(), evidence }, { stableMs });
+    expect(alertOf(SealState.parse(state))).toMatch(/a\.test.*vault\.address/);
+  });
+});
+
+test.for([503, 404])('a proxy’s HTTP %i may hide a seal', async (status) => {
+  const balancer = { name: 'vault.test', address: 'https://vault.test' };
+  for (const message of await messagesFor(await fetchReplicas([balancer], answering(status), signal))) {
+    expect(message).toMatch(/may be sealed.*bao status.*bao operator unseal/);
+    expect(message).not.toMatch(/likely stopped|-address/);
+  }
+});

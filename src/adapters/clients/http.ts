@@ -242,7 +242,12 @@ export async function sendOnce(
     const { status, headers: received, text } = await collector.response;
     const content = wantsText === true ? { body: text, isJson: false } : parseJson(text);
     const needsTls = status === 400 && /HTTP request (?:to an|was sent to) HTTPS/.test(text ?? '');
-    return { status, ...content, ...(needsTls && { needsTls }), header: (name) => firstOf(received[name]) };
+    return {
+      status,
+      ...content,
+      ...(needsTls && { needsTls }),
+      header: (name) => [received[name]].flat()[0],
+    };
   } catch (error) {
     // Drop the original error, because it contains the token and the secret value.
     const { isUnsent, why } = describeConnectionError(error);
@@ -259,10 +264,6 @@ function parseJson(text: string | undefined): Pick<HttpResponse, 'body' | 'isJso
   } catch {
     return { body: undefined, isJson: false };
   }
-}
-
-function firstOf(header: string | string[] | undefined): string | undefined {
-  return Array.isArray(header) ? header[0] : header;
 }
 
 /**

@@ -33,14 +33,11 @@ const statusHint = say`Run ${suggest('vault status')} to check the Vault nodes.`
 /** The error for a request that got no response. */
 export function noResponseError(
   info: RequestInfo,
-  { isSent: sent, why }: Pick<NoResponse, 'isSent' | 'why'>,
+  { isSent, why }: Pick<NoResponse, 'isSent' | 'why'>,
 ): ChatelaineError {
-  return vaultError(info, {
-    code: sent && info.writes ? 'vault-no-answer' : 'vault-unreachable',
-    problem: `Vault ${why}${sent ? '' : ', so the request wasn’t sent'}`,
-    next: statusHint,
-    mayBeApplied: sent,
-  });
+  if (isSent) return vaultError(info, unanswered(info, `Vault ${why}`));
+  const problem = `Vault ${why}, so the request wasn’t sent`;
+  return vaultError(info, { code: 'vault-unreachable', problem, next: statusHint });
 }
 
 interface ErrorText {
@@ -74,11 +71,9 @@ export function responseError(info: RequestInfo, response: HttpResponse): Chatel
   return vaultError(info, sealedText(response) ?? errorTextFor(info, response), response.status);
 }
 
-const unsealHint = say`Run ${suggest('vault status')} to see which nodes are sealed and how to unseal them.`;
-
 export const sealedWording: Pick<ErrorText, 'problem' | 'next'> = {
   problem: 'Vault is sealed',
-  next: unsealHint,
+  next: say`Run ${suggest('vault status')} to see which nodes are sealed and how to unseal them.`,
 };
 
 /** The error text for transient failures, by HTTP status. */
@@ -106,16 +101,10 @@ function errorTextFor(info: RequestInfo, response: HttpResponse): ErrorText {
   const { status } = response;
   if (status === 403) return denied(info);
   if (isRedirect(status)) return redirected(info, status);
-  if (status === 503 && isFromVault(response)) {
-    return {
-      // A write may still have been applied. A standby forwards requests to the active node, and gives this same
-      // response if that node applied the write and then crashed.
-      code: info.writes ? 'vault-no-answer' : 'vault-unreachable',
-      problem: 'the request reached a Vault standby, and there is no active node',
-      next: statusHint,
-      mayBeApplied: true,
-    };
-  }
+  // A write may still have been applied. A standby forwards requests to the active node, and gives this same
+  // response if that node applied the write and then crashed.
+  if (status === 503 && isFromVault(response))
+    return unanswered(info, 'the request reached a Vault standby, and there is no active node');
   const transient = transientErrors[status];
   if (transient !== undefined) return transient;
   if (status < 500) {
@@ -126,12 +115,12 @@ function errorTextFor(info: RequestInfo, response: HttpResponse): ErrorText {
     };
   }
   // Vault may have failed partway through a write, or a proxy may have timed out while Vault completed it.
-  return {
-    code: info.writes ? 'vault-no-answer' : 'vault-unreachable',
-    problem: `Vault or its proxy returned a server error (HTTP ${status})`,
-    next: statusHint,
-    mayBeApplied: true,
-  };
+  return unanswered(info, `Vault or its proxy returned a server error (HTTP ${status})`);
+}
+
+/** The text for a request that may have reached the active node, whose answer didn't arrive. */
+function unanswered({ writes }: RequestInfo, problem: string, next: Wording = statusHint): ErrorText {
+  return { code: writes ? 'vault-no-answer' : 'vault-unreachable', problem, next, mayBeApplied: true };
 }
 
 /**
@@ -139,16 +128,12 @@ function errorTextFor(info: RequestInfo, response: HttpResponse): ErrorText {
  * applied.
  */
 export function isSealed(response: HttpResponse): boolean {
-  return unavailableReasons(response).some((each) => each.includes('Vault is sealed'));
+  return isRefusedWith(response, 'Vault is sealed', 503);
 }
 
 /** Like `isSealed`, for a single namespace, which OpenBao 2.6 and later can seal. */
 export function isNamespaceSealed(response: HttpResponse): boolean {
-  return unavailableReasons(response).some((each) => each.includes('namespace is sealed'));
-}
-
-function unavailableReasons({ status, body }: HttpResponse): readonly string[] {
-  return status === 503 ? (ErrorBody.safeParse(body).data?.errors ?? []) : [];
+  return isRefusedWith(response, 'namespace is sealed', 503);
 }
 
 /**
@@ -160,16 +145,13 @@ export function isFromVault({ isJson, body }: HttpResponse): boolean {
 }
 
 /** A standby also redirects a write that it has forwarded, if the active node then crashes. */
-function redirected({ writes }: RequestInfo, status: number): ErrorText {
-  return {
-    code: writes ? 'vault-no-answer' : 'vault-unreachable',
-    problem: `the response was a redirect (HTTP ${status}), which Chatelaine never follows`,
-    next:
-      status === 307
-        ? say`A standby redirects if it can’t forward to an active node. Run ${suggest('vault status')} to check the nodes, or use the active node’s URL.`
-        : 'Use the URL that it redirects to, such as https:// instead of http://.',
-    mayBeApplied: true,
-  };
+function redirected(info: RequestInfo, status: number): ErrorText {
+  const problem = `the response was a redirect (HTTP ${status}), which Chatelaine never follows`;
+  const next =
+    status === 307
+      ? say`A standby redirects if it can’t forward to an active node. Run ${suggest('vault status')} to check the nodes, or use the active node’s URL.`
+      : 'Use the URL that it redirects to, such as https:// instead of http://.';
+  return unanswered(info, problem, next);
 }
 
 function denied({ capability, path }: RequestInfo): ErrorText {
@@ -181,10 +163,7 @@ function denied({ capability, path }: RequestInfo): ErrorText {
 }
 
 /** The error for a successful response with an unexpected body, such as a proxy's page or a different API version. */
-function unexpectedResponseError(
-  info: RequestInfo,
-  { status }: Pick<HttpResponse, 'status'>,
-): ChatelaineError {
+function unexpectedResponseError(info: RequestInfo, { status }: HttpResponse): ChatelaineError {
   const text: ErrorText = {
     code: info.writes ? 'vault-no-answer' : 'vault-unexpected',
     problem: `the response (HTTP ${status}) didn’t come from Vault`,
@@ -245,7 +224,7 @@ export function notFoundError(info: RequestInfo, where: string, response: HttpRe
   return deletedError(info, where, 'metadata' in data ? data.metadata : data);
 }
 
-export function isRefusedWith({ status, body }: HttpResponse, text: string): boolean {
-  const errors = ErrorBody.safeParse(body).data?.errors ?? [];
-  return status === 400 && errors.some((each) => each.includes(text));
+export function isRefusedWith(response: HttpResponse, text: string, status = 400): boolean {
+  const errors = response.status === status ? (ErrorBody.safeParse(response.body).data?.errors ?? []) : [];
+  return errors.some((each) => each.includes(text));
 }

@@ -68,10 +68,9 @@ async function fetchReplica(
   };
 }
 
-function replicaState(
-  seal: z.infer<typeof SealStatus>,
-  leaderResponse: HttpResponse,
-): Pick<Replica, 'state' | 'unseal' | 'isMigrating' | 'isRemoved' | 'raftIndex' | 'why'> {
+type NodeState = Omit<Replica, keyof ReplicaAddress>;
+
+function replicaState(seal: z.infer<typeof SealStatus>, leaderResponse: HttpResponse): NodeState {
   if (!seal.initialized) return { state: 'uninitialised' };
   if (seal.sealed) return sealedState(seal);
   const leader = Leader.safeParse(leaderResponse.body).data;
@@ -84,9 +83,7 @@ function replicaState(
   };
 }
 
-function sealedState(
-  seal: z.infer<typeof SealStatus>,
-): Pick<Replica, 'state' | 'unseal' | 'isMigrating' | 'isRemoved'> {
+function sealedState(seal: z.infer<typeof SealStatus>): NodeState {
   if (seal.removed_from_cluster) return { state: 'sealed', isRemoved: true };
   const unseal = { given: seal.progress, needed: seal.t, of: seal.n };
   if (seal.migration) return { state: 'sealed', unseal, isMigrating: true };

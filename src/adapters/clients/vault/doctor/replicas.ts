@@ -58,9 +58,8 @@ export function checkReplicas(replicas: readonly Replica[]): readonly Finding[] 
     ];
   }
   const active = replicas.find(({ state }) => state === 'active');
-  const serving = active !== undefined;
   const each = replicas.flatMap((replica) => checkReplica(replica, replicas));
-  const first = serving
+  const first = active
     ? findings.ok('a Vault node is active', `${active.name} at ${active.address}`)
     : findings.error(
         'no Vault node is active, so secrets can’t be read or written',

@@ -138,19 +138,11 @@ function observeReplica({ replicas }: SealState, replica: Replica, at: string): 
   };
 }
 
-function causesOf({
-  isMigrating,
-  isRemoved,
-  isCutOff,
-  certificate,
-  sealedNamespace,
-  why,
-}: Replica): Partial<ObservedReplica> {
+function causesOf({ sealedNamespace, why, ...replica }: Replica): Partial<ObservedReplica> {
+  const { isMigrating, isRemoved, isCutOff, certificate, certificateNames, needsTls, isProxyError } = replica;
+  const causes = { isMigrating, isRemoved, isCutOff, certificate, certificateNames, needsTls, isProxyError };
   return {
-    ...(isMigrating && { isMigrating }),
-    ...(isRemoved && { isRemoved }),
-    ...(isCutOff && { isCutOff }),
-    ...(certificate && { certificate }),
+    ...Object.fromEntries(Object.entries(causes).filter(([, value]) => Boolean(value))),
     ...(sealedNamespace === undefined ? {} : { sealedNamespace: sealedNamespace.slice(0, 300) }),
     ...(why === undefined ? {} : { why: why.slice(0, 300) }),
   };

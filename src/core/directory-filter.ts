@@ -1,7 +1,5 @@
 /** Matches file paths against the glob patterns with which Argo CD selects files and directories. */
 
-import type { DirectoryFilter } from './ports/deployer.ts';
-
 /**
  * The most patterns that the `{a,b}` alternatives of one glob may expand to. A glob with more matches nothing. This
  * bounds the work, because globs come from objects in the cluster.
@@ -12,7 +10,10 @@ const maxAlternatives = 256;
  * Whether Argo CD reads a file when an Application's source is a plain directory of manifests. `path` is relative to
  * that directory. In `include` and `exclude`, `*` also matches slashes.
  */
-export function isSelectedFile(path: string, filter: DirectoryFilter | undefined): boolean {
+export function isSelectedFile(
+  path: string,
+  filter: { readonly recurse: boolean; readonly include?: string; readonly exclude?: string } | undefined,
+): boolean {
   const { recurse = false, include = '', exclude = '' } = filter ?? {};
   if (!/\.(?:ya?ml|json|jsonnet)$/.test(path) || (!recurse && path.includes('/'))) return false;
   return !matchesGlob(exclude, path) && matchesGlob(include || '*', path);

@@ -43,7 +43,8 @@ export function openLoops({ incidents }: RestartState, now: number): readonly Re
 
 export function loopLines({ node, restarts, since, at }: RestartLoop, address = ''): readonly Text[] {
   const pod = podTarget(address);
-  const pods = pod?.name.startsWith('svc/') ? 'pods' : `pod/${pod?.name}`;
+  // kubectl also takes the start of a name, and a Service's pods normally share its first word.
+  const name = pod?.name.replace(/^svc\/([^-]+).*/, '$1') ?? '';
   return [
     [
       `${node} was briefly down or sealed ${restarts} times, first `,
@@ -54,6 +55,6 @@ export function loopLines({ node, restarts, since, at }: RestartLoop, address = 
     ],
     pod === undefined
       ? 'To see why, check its log, and whether it runs out of memory.'
-      : ['To see why, look for “Last State”: ', shell`kubectl describe -n ${pod.namespace} ${pods}`],
+      : ['To see why, look for “Last State”: ', shell`kubectl describe pod -n ${pod.namespace} ${name}`],
   ];
 }

@@ -98,12 +98,12 @@ describe('the warning about a restart loop', () => {
   });
 
   test.each([
-    ['http://vault-0.vault-internal.security.svc:8200', 'kubectl describe -n security pod/vault-0'],
-    ['http://vault.security.svc:8200', 'kubectl describe -n security pods'],
+    ['http://vault-0.vault-internal.security.svc:8200', 'kubectl describe pod -n security vault-0'],
+    ['http://vault-active.security.svc:8200', /kubectl describe pod -n security vault\s/],
     ['https://vault.example.com', 'check its log'],
   ])('says how to find the cause at %s', (address, advice) => {
     const [loop] = new Polls().restart(3).restarts.incidents;
-    expect(wordsOf(restartLoopCard(loop, address))).toContain(advice);
+    expect(wordsOf(restartLoopCard(loop, address))).toMatch(advice);
   });
 });
 

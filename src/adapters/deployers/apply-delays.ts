@@ -1,7 +1,7 @@
 /** Paces the wait for Flux or Argo CD, and decides when a delay is worth reporting. */
 
 import type { Clock } from '../../core/clock.ts';
-import type { CommitToApply } from '../../core/ports/deployer.ts';
+import { type CommitToApply, overdueDelay, overdueMs } from '../../core/ports/deployer.ts';
 
 /** `pending` needs only time, and `blocked` needs a person. `unanswered` means that a controller hasn't handled a request. */
 export interface Delay {
@@ -20,9 +20,6 @@ const slowFactor = 8;
 
 /** After this multiple of `failureGraceMs`, a queue is unlikely to explain an unanswered request. */
 const stoppedFactor = 40;
-
-/** This is several times Argo CD's polling interval, and the usual timeout of Flux's health checks. */
-const overdueMs = 20 * 60_000;
 
 /** The pause between checks grows to this multiple of `pollMs`, because a person may take days to act. */
 const maxPollFactor = 30;
@@ -58,11 +55,10 @@ export class ApplyDelays {
     return true;
   }
 
-  async #report(reason: string, isBlocked: boolean, isOverdue: boolean): Promise<void> {
-    const what = isOverdue ? `this is taking much longer than usual: ${reason}` : reason;
-    const report = `${isBlocked} ${what}`;
+  async #report(what: string, needsPerson: boolean, isOverdue: boolean): Promise<void> {
+    const report = `${needsPerson} ${isOverdue} ${what}`;
     if (report !== this.#reported)
-      await this.#onDelay?.({ what, needsPerson: isBlocked || isOverdue, isOverdue });
+      await this.#onDelay?.(isOverdue ? overdueDelay(what) : { what, needsPerson });
     this.#reported = report;
   }
 

@@ -269,6 +269,13 @@ export interface ApplyDelay {
   readonly isOverdue?: boolean;
 }
 
+/** This is several times Argo CD's polling interval, and the usual timeout of Flux's health checks. */
+export const overdueMs = 20 * 60_000;
+
+export function overdueDelay(reason: string): ApplyDelay {
+  return { what: `this is taking much longer than usual: ${reason}`, needsPerson: true, isOverdue: true };
+}
+
 export type ApplyOutcome =
   /**
    * The deployer reports that it has applied the commit. The applied object can still fail, so the caller must check

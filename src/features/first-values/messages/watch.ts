@@ -107,6 +107,7 @@ export class OfferWatch {
       apps,
     );
     const requested = this.#requests
+      .filter(({ progress }) => progress.change === 'new')
       .map((each) => qualifiedTarget(this.#options.ports, each, each.progress.target))
       .filter((name) => unsynced.has(name));
     return new Set(
@@ -160,16 +161,14 @@ export class OfferWatch {
   }
 
   async #observe(lacking: ReadonlySet<string>, call: Call): Promise<SeenApps> {
-    const { ports, clock, waitMs, data, gitops } = this.#options;
+    const { ports, clock, waitMs, data } = this.#options;
     const at = clock.now();
     const hasLostData = data()?.isLost === true;
     const waiting = findWaitingApps(ports).filter((app) =>
       app.some((each) => lacking.has(formatObjectName(each))),
     );
     const crowds = findCrowds(ports, waiting);
-    this.#requests = ((await gitops?.proposals.list(call)) ?? [])
-      .map(({ record }) => record)
-      .filter((each) => each.sources.length > 0 && isInMount(ports, each));
+    this.#requests = lacking.size === 0 ? [] : await this.#readRequests(call);
     const settled = this.#namesWithoutLookup();
     const budget = { left: hasLostData ? 0 : maxLookups };
     const apps: WaitingApp[] = [];
@@ -243,6 +242,14 @@ export class OfferWatch {
       ({ isOwn, isByKeys }) => isOwn && !isByKeys,
     );
     return gaps.length === 0 ? advised : { ...advised, isFormerUnchecked: true };
+  }
+
+  async #readRequests(call: Call): Promise<readonly ProposalRecord[]> {
+    const { gitops, ports } = this.#options;
+    const all = (await gitops?.proposals.list(call)) ?? [];
+    return all
+      .map(({ record }) => record)
+      .filter((each) => each.sources.length > 0 && isInMount(ports, each));
   }
 
   #hasRequest(places: readonly Pick<ProposalRecord, 'path'>[]): boolean {

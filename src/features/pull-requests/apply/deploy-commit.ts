@@ -12,6 +12,8 @@ import {
   type CommitToApply,
   deployerOf,
   type ObjectChange,
+  overdueDelay,
+  overdueMs,
   type UnitName,
 } from '../../../core/ports/deployer.ts';
 import type { StepContext } from '../../../engine/operation.ts';
@@ -126,10 +128,15 @@ async function awaitObject(
   const { commit, object } = context.state;
   const short = commit.slice(0, 7);
   await releasePath(context);
-  await saveApplied(context, { state: 'waiting', text: describeManualApply(why, object, commit) });
-  const arrival = await unlessWithdrawn(context, context.within(timeoutMs), (call) =>
-    waitForArrival(context, call),
-  );
+  const text = describeManualApply(why, object, commit);
+  await saveApplied(context, { state: 'waiting', text });
+  const waitFor = (ms: number) =>
+    unlessWithdrawn(context, context.within(ms), (call) => waitForArrival(context, call));
+  let arrival = await waitFor(Math.min(timeoutMs, overdueMs));
+  if (arrival === 'late' && timeoutMs > overdueMs) {
+    await showDelay(context, overdueDelay(text));
+    arrival = await waitFor(timeoutMs - overdueMs);
+  }
   if (arrival === 'withdrawn') return arrival;
   if (arrival === 'seen') return { state: 'done', text: `the change from ${short} has reached the cluster` };
   return arrival === 'invisible'

@@ -5,7 +5,7 @@ import { adviceLine } from '../../../core/cards/error-card.ts';
 import { type ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import { describeProposed, proposalCard } from '../cards.ts';
 import { idAfterMerge } from './options.ts';
-import type { PhaseContext } from './phases/context.ts';
+import { notifyOnce, type PhaseContext } from './phases/context.ts';
 
 /** A shorter outage isn't worth an edit. A refused token is shown at once, because waiting won't fix it. */
 const outageGraceMs = 5 * 60_000;
@@ -25,10 +25,9 @@ export async function reportingGitFailures(context: PhaseContext, check: () => P
   }
 }
 
-async function showFailure(
-  { stored: { record }, operations, messages, cluster, secretSync, call }: PhaseContext,
-  error: ChatelaineError,
-): Promise<void> {
+async function showFailure(context: PhaseContext, error: ChatelaineError): Promise<void> {
+  const { operations, messages, cluster, secretSync, call } = context;
+  const { record } = context.stored;
   // Once the 'apply' operation has started, the message is its own.
   if ((await operations.journalState(idAfterMerge(record.id), call)) !== 'missing') return;
   const card = proposalCard(record.progress, {
@@ -42,5 +41,5 @@ async function showFailure(
   await messages.show(record, card, call);
   // A new ExternalSecret that is already in the cluster now waits for its values, and gets no other message.
   if (record.progress.change === 'new' && cluster.health().ready && secretSync.externalSecret(record.object))
-    await messages.reply(record, card, 'is not checked', call);
+    await notifyOnce(context, card, 'is not checked');
 }

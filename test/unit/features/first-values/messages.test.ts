@@ -304,10 +304,11 @@ test('a message says if the other paths couldn’t be listed', async () => {
 });
 
 test.each([
-  ['its own ExternalSecret needs no alert', app, [app]],
-  ['another reader gets the usual alert', 'home/other', []],
-])('a path gets no offer while it has an open request, and %s', async (_, target, covered) => {
-  const requests = [{ record: { path: app, sources: [{}], progress: { target } } }];
+  ['its own ExternalSecret needs no alert', { target: app, change: 'new' }, [app]],
+  ['an existing one keeps its alert', { target: app, change: 'add' }, []],
+  ['another reader gets the usual alert', { target: 'home/other', change: 'new' }, []],
+])('a path gets no offer while it has an open request, and %s', async (_, progress, covered) => {
+  const requests = [{ record: { path: app, sources: [{}], progress } }];
   const { check, cards } = openWatch({ requests });
   expect(await check()).toEqual(covered);
   expect(cards()).toEqual([]);

@@ -3,7 +3,7 @@
 import { findWaitingRequests } from '../../../../changes/entry/waiting-requests.ts';
 import { describeUnknown, isTransient } from '../../../../core/errors.ts';
 import type { CommitId, KeyName } from '../../../../core/names/names.ts';
-import type { ApplyDelay } from '../../../../core/ports/deployer.ts';
+import { type ApplyDelay, overdueDelay, overdueMs } from '../../../../core/ports/deployer.ts';
 import { unrecordedWrites } from '../../../../keys/catalog/unrecorded-writes.ts';
 import { existingKeyNames } from '../../../../keys/selection/existing.ts';
 import { pathStateOf } from '../../../../keys/state/path.ts';
@@ -20,7 +20,7 @@ import {
   valuesNeededCard,
 } from '../merge-cards.ts';
 import { freezeBlocking, isDueToExpire } from '../options.ts';
-import type { PhaseContext } from './context.ts';
+import { notifyOnce, type PhaseContext } from './context.ts';
 
 /** How long to wait for the deployer to list an object that it has applied. */
 const inventoryTimeoutMs = 10_000;
@@ -76,13 +76,16 @@ async function askForValues(
   await gitops.proposals.change(stored, { ...record, valuesRequested: true }, call);
 }
 
-async function showDeploying({ stored, deployer, messages, memory, call }: PhaseContext): Promise<void> {
-  const { delay } = memory;
+async function showDeploying(context: PhaseContext): Promise<void> {
+  const { stored, deployer, messages, memory, clock, call } = context;
+  // Each request to the deployer ends before it is overdue, so the time is kept here.
+  if (memory.delay?.needsPerson !== false) memory.delayedSince = undefined;
+  memory.delayedSince ??= clock.monotonic();
+  const isOverdue = clock.monotonic() - memory.delayedSince >= overdueMs;
+  const delay = memory.delay && isOverdue ? overdueDelay(memory.delay.what) : memory.delay;
   const card = awaitingDeployerCard(stored.record.progress, deployer.name, delay);
   await messages.show(stored.record, card, call);
-  if (delay?.needsPerson !== true || memory.notifiedDelay === delay) return;
-  await messages.reply(stored.record, card, delay.isOverdue ? 'is overdue' : 'is not applied', call);
-  memory.notifiedDelay = delay;
+  if (delay?.needsPerson) await notifyOnce(context, card, delay.isOverdue ? 'is overdue' : 'is not applied');
 }
 
 /**
@@ -133,9 +136,9 @@ async function ensureDeployed(context: PhaseContext, commit: CommitId): Promise<
 
 async function deploy(context: PhaseContext, commit: CommitId): Promise<void> {
   const { record } = context.stored;
-  // The request outlasts this check, so it needs its own deadline, which leaves time for the wait to become overdue.
+  // The request outlasts this check, so it needs its own deadline.
   const call = {
-    signal: AbortSignal.timeout(2 * context.applyMs),
+    signal: AbortSignal.timeout(context.applyMs),
     requestId: record.requestId,
     actor: record.actor,
   };

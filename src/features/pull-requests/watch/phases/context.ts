@@ -1,6 +1,7 @@
 /** The context in which a phase checks one proposal. */
 
 import type { Call } from '../../../../core/async/call.ts';
+import type { Card } from '../../../../core/cards/card.ts';
 import type { CommitId } from '../../../../core/names/names.ts';
 import type { ApplyDelay } from '../../../../core/ports/deployer.ts';
 import type { StoredProposal } from '../../../../workflows/proposals/proposal.ts';
@@ -30,12 +31,21 @@ export interface ProposalMemory {
   isDeploying?: boolean;
   /** Why the ExternalSecret hasn't been applied to the cluster yet. */
   delay?: ApplyDelay | undefined;
-  /** The latest delay that the requester was notified of. */
-  notifiedDelay?: ApplyDelay;
+  /** Since when the deployer has been working on it, without needing a person. */
+  delayedSince?: number | undefined;
+  /** The names of the replies that `notifyOnce` has sent. */
+  notified?: readonly string[];
   /** When the ExternalSecret was first seen in the cluster but not in the deployer's inventory. */
   unlistedSince?: number;
   /** When the checks began to fail because of the Git host. */
   gitFailingSince?: number | undefined;
   /** When this pod started the 'apply' operation, which is still running. */
   applyingSince?: number;
+}
+
+export async function notifyOnce(context: PhaseContext, card: Card, name: string): Promise<void> {
+  const { notified = [] } = context.memory;
+  if (notified.includes(name)) return;
+  await context.messages.reply(context.stored.record, card, name, context.call);
+  context.memory.notified = [...notified, name];
 }

@@ -1,9 +1,11 @@
 /** A merged proposal that the deployer doesn't apply right away. */
 
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { systemClock } from '../../../../../src/core/clock.ts';
+import { overdueMs } from '../../../../../src/core/ports/deployer.ts';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
 import { openGitHarness } from '../../../../support/git-harness.ts';
-import { shownText } from '../../../../support/harness.ts';
+import { clock, shownText } from '../../../../support/harness.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 
@@ -56,4 +58,36 @@ test('an overdue wait notifies once, although its reason changes', async () => {
   harness.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#token']));
   sync.resolve();
   await harness.follow(() => harness.messages[0]?.at(-1).state === 'success');
+});
+
+const overdueReplies = ({ replies }) =>
+  [...replies.values()].filter((each) => /longer than usual/.test(JSON.stringify(each)));
+
+test('the wait before values can be entered becomes overdue too', async () => {
+  const harness = openGitHarness();
+  const delay = { what: 'it waits for a Job', needsPerson: false };
+  Object.assign(harness.flux, { held: new Promise(() => undefined), delay });
+  await harness.ask('secret new media/jellyseerr token --kind typed --category application');
+  harness.gitHost.merge(1);
+  await harness.follow(() => shownText(harness.messages[0].at(-1)).includes('waits for a Job'));
+  expect(overdueReplies(harness)).toEqual([]);
+  const later = vi.spyOn(systemClock, 'monotonic').mockReturnValue(systemClock.monotonic() + overdueMs + 1);
+  onTestFinished(() => later.mockRestore());
+  await harness.follow(() => overdueReplies(harness).length === 1);
+});
+
+test('with no deployer, the wait becomes overdue, and continues', async () => {
+  const { startTimer } = clock;
+  const sooner = vi
+    .spyOn(clock, 'startTimer')
+    .mockImplementation((ms, end) => startTimer(ms === overdueMs ? 10 : ms, end));
+  onTestFinished(() => sooner.mockRestore());
+  const harness = openGitHarness();
+  harness.flux.sight = { state: 'not-installed' };
+  await harness.ask('secret new media/jellyseerr token --category application');
+  harness.gitHost.merge(1);
+  await harness.follow(() => overdueReplies(harness).length === 1);
+  harness.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#token']));
+  await harness.follow(() => harness.messages[0].at(-1).state === 'success');
+  expect(overdueReplies(harness)).toHaveLength(1);
 });

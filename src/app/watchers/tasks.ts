@@ -7,6 +7,7 @@ import {
   type DeletionOptions,
 } from '../../changes/operations/revocation/delete-disabled.ts';
 import type { Call } from '../../core/async/call.ts';
+import { untilAborted } from '../../core/async/promises.ts';
 import type { Actor } from '../../core/names/names.ts';
 import { viewOfMount } from '../../core/ports/fleet.ts';
 import type { ThreadedSurface } from '../../core/ports/surface.ts';
@@ -106,7 +107,11 @@ export function startConfiguredWatch(
           everyMs: 2 * 60_000,
           timeoutMs: undefined,
           isLeader: () => true,
-          work: (call) => surfaces.checkConnections(() => countPods(call)),
+          work: (call) =>
+            untilAborted(
+              surfaces.checkConnections(() => countPods(call)),
+              call.signal,
+            ),
         }),
         ...workerLoops({ ...context, dispatcher, isReady }),
       ];

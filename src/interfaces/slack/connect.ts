@@ -182,7 +182,8 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
       if (!ended) await work.waitUntilIdle(stopTimeoutMs);
       await waitAtMost(clock, flushTimeoutMs, surface.drained());
     },
-    checkConnections: async (countPods) => receiver.checkConnections?.(countPods),
+    checkConnections: async (countPods) =>
+      receiver.checkConnections?.(countPods, () => unacknowledged.waitUntilIdle(acknowledgeTimeoutMs)),
     health: () => ({
       connections: receiver.connectionCount(),
       isAppShared: receiver.isAppShared?.() || undefined,

@@ -163,7 +163,7 @@ async function inspectAppToken(
 ): Promise<readonly Finding[]> {
   if (mode === 'http') return [menuUrl];
   const { connections: up = 0, isAppShared } = slackHealth?.() ?? {};
-  if (isAppShared) return [sharedApp];
+  if (up > 0 && isAppShared) return [sharedApp];
   if (up > 0) return [findings.ok('Socket Mode is connected', `${up} connections are open`)];
   const fix = `Create an app-level token with the connections:write scope under “Basic Information” ${appPage}, and enable Socket Mode.`;
   if (appToken === undefined)

@@ -29,7 +29,8 @@ export type SlackMode =
 
 export interface SlackReceiver {
   readonly app: App;
-  checkConnections?(countPods: () => Promise<number>): Promise<void>;
+  /** Slack may send a request to the connection that counts, so that only closes after `drain`. */
+  checkConnections?(countPods: () => Promise<number>, drain: () => Promise<unknown>): Promise<void>;
   isAppShared?(): boolean;
   /** Throws slack-refused if Slack refuses the token; while Slack is down, it keeps trying. */
   start(): Promise<void>;
@@ -83,12 +84,13 @@ function receiveOverSockets(options: ReceiveOptions, appToken: string): SlackRec
     app,
     // Slack only counts connections when one opens, which is just when old ones linger. So a surplus must be
     // confirmed by two more counts in a row. A surplus of one may be another pod that is counting.
-    async checkConnections(countPods) {
+    async checkConnections(countPods, drain) {
       const expected = connectionNames.length * (latest > connectionNames.length ? await countPods() : 1);
       if (latest > expected) {
         const extra = await openConnection(createReceiver(), clock).catch(() => undefined);
         if (extra === undefined) return;
         latest = extra.others;
+        await drain();
         await extra.close();
       }
       streak = latest > expected + 1 ? streak + 1 : 0;

@@ -19,7 +19,7 @@ export function restartLoopCard(loop: RestartLoop, address: string | undefined):
     title: `${loop.node} keeps restarting`,
     lines: [
       ...lines,
-      'Until a day passes without one, its short restarts get no alert. A lasting seal still does.',
+      'Its short restarts get no more alerts until it has run for a day. A lasting seal is still reported.',
     ],
     actions: [vaultStatusAction],
     details: [guideLine('runbooks/sealed-vault.md#a-node-keeps-restarting')],

@@ -20,40 +20,32 @@ interface Downtime {
 export class ShortRestarts {
   /** The latest of each node. */
   readonly latest = new Map<string, Restart>();
-  /** Lacks a node until it has been seen up, because the start of its downtime is unknown. */
-  readonly #nodes = new Map<string, Downtime | 'up'>();
+  readonly #downtimes = new Map<string, Downtime>();
 
   /** Returns the nodes whose downtime may still turn out to be short. */
   observe(replicas: readonly Replica[], now: number): readonly string[] {
     for (const node of replicas) {
       if (node.state === 'active' || node.state === 'standby') this.#noteUp(node.name, now);
-      else this.#noteDown(node, now);
+      else if (node.sealedNamespace === undefined) this.#noteDown(node, now);
     }
-    return [...this.#nodes].flatMap(([name, down]) => (down !== 'up' && isShort(down) ? name : []));
+    return [...this.#downtimes].flatMap(([name, down]) => (isShort(down) ? name : []));
   }
 
   forget(): void {
-    this.#nodes.clear();
+    this.#downtimes.clear();
     this.latest.clear();
   }
 
-  #noteDown({ name, state, isRefused, sealedNamespace }: Replica, now: number): void {
-    const known = this.#nodes.get(name);
-    if (known === undefined || sealedNamespace !== undefined) return;
-    const { from, hasStopped } = known === 'up' ? { from: now, hasStopped: false } : known;
-    this.#nodes.set(name, {
-      from,
-      to: now,
-      hasStopped: hasStopped || state === 'sealed' || isRefused === true,
-    });
+  #noteDown({ name, state, isRefused = false }: Replica, now: number): void {
+    const { from = now, hasStopped = false } = this.#downtimes.get(name) ?? {};
+    this.#downtimes.set(name, { from, to: now, hasStopped: hasStopped || state === 'sealed' || isRefused });
   }
 
   #noteUp(node: string, now: number): void {
-    const down = this.#nodes.get(node) ?? 'up';
-    if (down !== 'up' && Math.abs(now - down.to) < recoveryMs) return;
-    if (down !== 'up' && down.hasStopped && isShort(down))
-      this.latest.set(node, { node, at: isoTime(down.from) });
-    this.#nodes.set(node, 'up');
+    const down = this.#downtimes.get(node);
+    if (down === undefined || Math.abs(now - down.to) < recoveryMs) return;
+    if (down.hasStopped && isShort(down)) this.latest.set(node, { node, at: isoTime(down.from) });
+    this.#downtimes.delete(node);
   }
 }
 

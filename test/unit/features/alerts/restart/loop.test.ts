@@ -82,7 +82,6 @@ describe('the warning about a restart loop', () => {
     ['long seals', (polls) => polls.restart(3, sealed, up, 31)],
     ['a faulty network', (polls) => polls.restart(3, silent)],
     ['a sealed namespace', (polls) => polls.restart(3, { ...sealed, sealedNamespace: 'team' })],
-    ['a seal whose start nobody saw', (polls) => polls.see(5, sealed).see(20, up).restart(2)],
     [
       'a rolling upgrade',
       (polls) =>
@@ -114,6 +113,13 @@ describe('in a restart loop', () => {
     expect(polls.see(10, stopped).see(20, sealed).alert).toBeUndefined();
     const { alert } = polls.see(1, sealed);
     expect(alert).toMatchObject({ number: last + 1, since, mentionedAt: new Date(polls.at).toISOString() });
+  });
+
+  test('a new leader also opens a new incident for a lasting seal', () => {
+    const polls = new Polls().restart(3);
+    const { last } = polls.seals;
+    polls.observer.forget();
+    expect(polls.see(31, sealed).alert?.number).toBe(last + 1);
   });
 
   test('a moment of health doesn’t start those 30 seconds again', () => {

@@ -101,6 +101,7 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'kubectl describe clusterissuers,issuers -A': {},
   'kubectl describe externalsecret -n ${} ${}': { fill: [['default', 'app']] },
   'kubectl describe ${} -n ${} ${}': { fill: [['kustomization', 'flux-system', 'apps']] },
+  'kubectl describe kustomization -n ${} ${}': { fill: [['flux-system', 'apps']] },
   'kubectl get events -A --field-selector involvedObject.kind=ExternalSecret': {},
 
   "bao policy write ${} - <<'END'\n${}\nEND": {
@@ -150,6 +151,8 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
 
   'bao operator init -address=${}': { fill: [['$RAFT_0']] },
   'bao operator unseal -address=${}': { fill: [['$RAFT_0']], typed: ['$SHARE_0', '$SHARE_1', '$SHARE_2'] },
+  'bao operator unseal': { typed: ['$SHARE_0'] },
+  'bao status': {},
   'bao operator raft join -address=${} ${}': { fill: [['$RAFT_1', '$RAFT_0']] },
   'bao operator rotate-keys -init -key-shares=5 -key-threshold=3': {},
   'bao operator rotate-keys': { typed: ['$SHARE_0'] },

@@ -8,9 +8,9 @@ export const searchText = {
   'read the text of another program': {
     'src/adapters/clients/git/errors.ts': 1,
     'src/adapters/clients/git/pull-requests.ts': 1,
+    'src/adapters/clients/http.ts': 1,
     'src/adapters/clients/kubernetes/errors.ts': 4,
     'src/adapters/clients/vault/access.ts': 1,
-    'src/adapters/clients/vault/errors.ts': 2,
     'src/adapters/clients/vault/raft.ts': 1,
     'src/features/init/checkout.ts': 3,
     'src/adapters/argo-cd/new-directories.ts': 1,

@@ -69,8 +69,9 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   const chart = await chooseChart(options, survey, chosen, vault.store);
   const existing = installation?.configuration;
   const caFile = chart.vaultCa && vaultCaFile;
-  const writesVault = isReadable(chosen) && existing?.['vault'] === undefined;
-  const replicas = writesVault ? await chooseNodeNames(options, vault.replicas) : vault.replicas;
+  const replicas = writesVaultSection(chosen)
+    ? await chooseNodeNames(options, vault.replicas)
+    : vault.replicas;
   const isStoreChosen = prompt.hasAnswer('store');
   const facts = { survey, ...vault, replicas, isStoreChosen, caFile, ...layout, existing };
   const collected = await collectAnswers(options, context, chosen, {
@@ -324,4 +325,8 @@ async function verifyPlan(context: SiteContext, site: Site, plan: SitePlan): Pro
   }
   const problem = await findSiteProblem(context, site, plan);
   return problem === undefined ? [] : [`Make ${site.deployer} apply the bot’s files: ${problem}.`];
+}
+
+function writesVaultSection(chosen: ChosenSite): boolean {
+  return isReadable(chosen) && chosen.installation?.configuration?.['vault'] === undefined;
 }

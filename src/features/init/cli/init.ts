@@ -9,11 +9,11 @@ import { z } from 'zod';
 import { openSecretCreator } from '../../../adapters/clients/kubernetes/create-secret.ts';
 import { createEncrypter } from '../../../adapters/clients/sops/write-secret.ts';
 import { trustSystemCas } from '../../../adapters/clients/tls.ts';
+import { fetchCertificateNames } from '../../../adapters/clients/vault/certificate-names.ts';
 import { openSettings } from '../../../adapters/clients/vault/settings.ts';
 import { openSurveyor, type Surveyor } from '../../../adapters/cluster/survey.ts';
 import { ownTopology } from '../../../adapters/topology/topology.ts';
 import { findVaultBarrier } from '../../../adapters/vault/barrier.ts';
-import { fetchCertificateNames } from '../../../adapters/vault/certificate-names.ts';
 import { describeIgnoredVariables, withIgnoredVariables } from '../../../app/connect/ignored-variables.ts';
 import { findKubeconfig, resolveUserPath } from '../../../app/connect/own-kubeconfig.ts';
 import {

@@ -15,11 +15,11 @@ export async function chooseNodeNames(
     .filter(({ address }) => addressCoveredBy(address, names) === undefined)
     .map(({ address }) => new URL(address).hostname);
   const reason =
-    names.length === 0 ? 'no trusted certificate with DNS names' : 'a certificate for other names';
+    names.length === 0 ? 'couldn’t read a trusted certificate' : 'found a certificate for other names';
   prompt.say(
     unchecked.length === 0
       ? '✓ The certificate at VAULT_ADDR is valid for the node names in vault.replicas'
-      : `▲ Couldn’t check that Vault’s certificate is valid for ${unchecked.join(', ')}: init found ${reason} at VAULT_ADDR. Before you deploy, make sure that vault.replicas uses names that the certificate has, which often end in .svc.cluster.local. Otherwise the bot reports those nodes as unreachable.`,
+      : `▲ Couldn’t check that Vault’s certificate is valid for ${unchecked.join(', ')}: init ${reason} at VAULT_ADDR. Before you deploy, make sure that vault.replicas uses names that the certificate has, which often end in .svc.cluster.local. Otherwise the bot reports those nodes as unreachable.`,
   );
   return pods.map((pod) => ({ ...pod, address: addressCoveredBy(pod.address, names) ?? pod.address }));
 }

@@ -1,10 +1,10 @@
 /** Reads the DNS names in the certificate that a Vault presents. */
 
-import type { Call } from '../../core/async/call.ts';
-import type { Clock } from '../../core/clock.ts';
-import { Transport } from '../clients/http.ts';
-import type { Network } from '../clients/pool.ts';
-import { fetchReplicas } from '../clients/vault/replicas.ts';
+import type { Call } from '../../../core/async/call.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { Transport } from '../http.ts';
+import type { Network } from '../pool.ts';
+import { fetchReplicas } from './replicas.ts';
 
 /** Empty unless the certificate can be verified. Sends neither a token nor the user's headers. */
 export async function fetchCertificateNames(
@@ -16,8 +16,10 @@ export async function fetchCertificateNames(
     { ...tls, onCertificate: (_, cert) => seen.push(cert.subjectaltname) },
     proxy,
   );
-  await fetchReplicas([{ name: 'vault', address }], { transport, clock }, signal).finally(() =>
-    transport.close(),
-  );
+  try {
+    await fetchReplicas([{ name: 'vault', address }], { transport, clock }, signal);
+  } finally {
+    await transport.close();
+  }
   return seen[0]?.match(/(?<=(?:^|, )DNS:)[^,]+/g) ?? [];
 }

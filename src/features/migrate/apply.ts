@@ -5,7 +5,7 @@
  */
 
 import type { Call } from '../../core/async/call.ts';
-import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { ChatelaineError, fallBackOn } from '../../core/errors.ts';
 import type { Lease } from '../../core/ports/leases.ts';
 import { journalName } from '../../engine/journal/entry.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
@@ -72,10 +72,8 @@ async function removeOld({ leases }: RecordStore, { old, skipped }: Decision, ca
   // Delete the operation's locks before its journal. Old locks are found through their journal, so if the journal
   // went first and the run were interrupted, a later run couldn't find them.
   for (const lock of old.locks) {
-    await leases.remove(lock, call).catch((error: unknown) => {
-      // Ignore a conflict: it means that a new operation has taken over the lock.
-      if (!isKnownError(error, 'kubernetes-conflict')) throw error;
-    });
+    // Ignore a conflict: it means that a new operation has taken over the lock.
+    await leases.remove(lock, call).catch(fallBackOn(['kubernetes-conflict'], undefined));
   }
   await leases.remove(old.lease, call);
 }

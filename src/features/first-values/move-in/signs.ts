@@ -1,7 +1,7 @@
 /** Looks for signs that a Secret has values that didn't come from Vault. The bot can't read the Secret itself. */
 
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { type KeyName, type ObjectName, ResourceName, type VaultPath } from '../../../core/names/names.ts';
 import type { Container, Pod } from '../../../core/ports/pods.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
@@ -64,16 +64,14 @@ export async function findSign(
 async function findInPods(context: Context, secret: ObjectName, sign: Sign): Promise<FoundSign | undefined> {
   const { workloads, call } = context;
   const { namespace, name } = secret;
-  try {
+  return attempt<FoundSign | undefined>(call, async () => {
     const pods = await workloads.pods({ namespace }, call);
     if (pods.some((each) => hasStartedWith(each, name))) return { sign, sources: [secret] };
     const dropped = workloads
       .workloadsUsing(namespace, name)
       .flatMap((each) => findDroppedSecrets(context, each, pods));
     return replacing(secret, dropped);
-  } catch (error) {
-    return unlisted(error, call);
-  }
+  }).recover(() => unlisted);
 }
 
 /** A workload may name a new key of an extracted path, while its running pods got the value from elsewhere. */
@@ -94,7 +92,7 @@ async function findKeysInPods(
     .workloadsUsing(namespace, targetSecret)
     .filter(({ requiredKeys }) => hasName(requiredKeys));
   if (users.length === 0 || isFailingSecret(reader)) return undefined;
-  try {
+  return attempt<FoundSign | undefined>(call, async () => {
     const pods = await workloads.pods({ namespace }, call);
     const holders = users
       .flatMap((each) => startedReferences(each, pods))
@@ -107,9 +105,7 @@ async function findKeysInPods(
       replacing(reader, [...others, ...dropped]) ??
       (holders.length === 0 ? undefined : { sign: 'key-in-pods', sources: [] })
     );
-  } catch (error) {
-    return unlisted(error, call);
-  }
+  }).recover(() => unlisted);
 }
 
 function replacing({ namespace }: ObjectName, names: readonly ResourceName[]): FoundSign | undefined {
@@ -117,10 +113,7 @@ function replacing({ namespace }: ObjectName, names: readonly ResourceName[]): F
   return sources.length === 0 ? undefined : { sign: 'replaces', sources };
 }
 
-function unlisted(error: unknown, call: Call): FoundSign {
-  if (!isRecoverable(error, call)) throw error;
-  return { sign: 'pods-unlisted', sources: [] };
-}
+const unlisted: FoundSign = { sign: 'pods-unlisted', sources: [] };
 
 /** The Secrets that a workload's pods have started with, and that neither their replacements nor Vault will have. */
 function findDroppedSecrets(

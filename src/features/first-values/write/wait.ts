@@ -5,11 +5,12 @@ import { keysQuestion, noReceiptWarning } from '../../../changes/entry/cards.ts'
 import { type DeliveredTo, withNewReaders } from '../../../changes/entry/new-readers.ts';
 import { type AwaitedWrite, keysInVault } from '../../../changes/entry/new-versions.ts';
 import { awaitCommand } from '../../../changes/entry/wait.ts';
+import { readMetadataIfAny } from '../../../changes/holders/read-path.ts';
 import { recordAuthor } from '../../../changes/write/record-version.ts';
 import { vaultLock } from '../../../changes/write/vault-lock.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
-import { ChatelaineError, fallBackOn } from '../../../core/errors.ts';
+import { ChatelaineError } from '../../../core/errors.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
 import type { MetadataPatch, Vault } from '../../../core/ports/vault.ts';
 import type { Lock, StepContext } from '../../../engine/operation.ts';
@@ -113,9 +114,7 @@ async function withoutWrittenKeys(
   keysPatch: KeysPatch,
 ): Promise<PathWrite> {
   const { path, isGeneratedLocally } = planned;
-  const { currentVersion: version } = await context.vault
-    .metadata(path, context.call)
-    .catch(fallBackOn(['vault-missing'], { currentVersion: 0 }));
+  const version = (await readMetadataIfAny(context.vault, path, context.call))?.currentVersion ?? 0;
   const written = await keysInVault(context, path, namesOfKeys(planned.keys));
   // The bot knows nothing about a value that someone wrote in place of a generated one.
   const keys = planned.keys.map((key) =>

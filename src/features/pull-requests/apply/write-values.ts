@@ -1,5 +1,6 @@
 /** Writes the values of an approved and merged proposal to Vault. */
 
+import { readMetadataIfAny } from '../../../changes/holders/read-path.ts';
 import { recordAuthor } from '../../../changes/write/record-version.ts';
 import { isWriteFinished, writeValues } from '../../../changes/write/write-step.ts';
 import type { Call } from '../../../core/async/call.ts';
@@ -174,15 +175,10 @@ async function generateValues(
 async function mayHaveWritten(context: ApplyContext, path: VaultPath): Promise<boolean> {
   if (context.state.write?.state !== 'intended') return false;
   const call = context.within(writeTimeoutMs);
-  try {
-    const { currentVersion } = await retryWhileUnavailable(context.clock, call, () =>
-      context.vault.metadata(path, call),
-    );
-    return currentVersion > 0;
-  } catch (error) {
-    if (isKnownError(error, 'vault-missing')) return false;
-    throw error;
-  }
+  const metadata = await retryWhileUnavailable(context.clock, call, () =>
+    readMetadataIfAny(context.vault, path, call),
+  );
+  return metadata !== undefined && metadata.currentVersion > 0;
 }
 
 /** Sets the generated public keys, replacing those of an earlier attempt. */

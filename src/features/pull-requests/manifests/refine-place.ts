@@ -1,7 +1,7 @@
 /** Compares the place chosen for a new ExternalSecret with those of its neighbours. */
 
 import { dirname, join } from 'node:path/posix';
-import { isKnownError } from '../../../core/errors.ts';
+import { fallBackOn } from '../../../core/errors.ts';
 import { isWeak } from '../../../core/leave-one-out.ts';
 import { RepoPath } from '../../../core/names/git.ts';
 import { isManifestName } from '../../../repository/built-paths.ts';
@@ -130,12 +130,6 @@ function fileOf({ path, manifest }: Neighbour): SecretFile {
   return { path, name: text('name'), namespace: text('namespace') };
 }
 
-async function succeeds(check: Promise<unknown>): Promise<boolean> {
-  try {
-    await check;
-    return true;
-  } catch (error) {
-    if (!isKnownError(error, 'manifest-refused', 'manifest-exists')) throw error;
-    return false;
-  }
+function succeeds(check: Promise<unknown>): Promise<boolean> {
+  return check.then(() => true, fallBackOn(['manifest-refused', 'manifest-exists'], false));
 }

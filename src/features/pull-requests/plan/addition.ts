@@ -2,10 +2,11 @@
 
 import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts';
 import { writeCommand } from '../../../changes/entry/command.ts';
+import { readMetadataIfAny } from '../../../changes/holders/read-path.ts';
 import { assertCanAdd } from '../../../changes/operations/version/plan.ts';
 import { say, storedCommand, suggest, type Wording } from '../../../core/cards/message.ts';
 import { requiredCli, type ShellCommand } from '../../../core/cards/shell-command.ts';
-import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
 import {
   formatObjectName,
@@ -175,12 +176,7 @@ function awaitsKeys(
 }
 
 async function currentVersionOf({ vault, call }: ProposalContext, path: VaultPath): Promise<number> {
-  try {
-    return (await vault.metadata(path, call)).currentVersion;
-  } catch (error) {
-    if (!isKnownError(error, 'vault-missing')) throw error;
-    return 0;
-  }
+  return (await readMetadataIfAny(vault, path, call))?.currentVersion ?? 0;
 }
 
 /** Lists the keys at each Vault path that an ExternalSecret reads. A missing path has no keys. */

@@ -2,8 +2,9 @@
 
 import { randomBytes } from 'node:crypto';
 import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts';
+import { readMetadataIfAny } from '../../../changes/holders/read-path.ts';
 import { storedCommand } from '../../../core/cards/message.ts';
-import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { formatObjectName, type PlainObjectName, VaultPath } from '../../../core/names/names.ts';
 import type { SecretValues } from '../../../core/ports/vault.ts';
 import { SecretValue } from '../../../core/secret-value.ts';
@@ -195,24 +196,22 @@ export async function assertPathIsFree(
   path: VaultPath,
 ): Promise<void> {
   const where = `${vault.mount}/${path}`;
-  try {
-    const { versions, currentVersion } = await vault.metadata(path, call);
-    const isLive = versions.find(({ version }) => version === currentVersion)?.state === 'live';
-    const permit = isLive ? undefined : await operations.permitDeletion(path, view, call);
-    const destroy = permit
-      ? `delete it permanently: ${storedCommand(destroyCommand(vault.mount, path, permit))}`
-      : 'choose another name.';
-    throw errorBeforeChange({
-      code: 'manifest-exists',
-      activity: 'planning a new secret',
-      problem: `${where} already exists in Vault (version ${currentVersion}${isLive ? '' : ', deleted'})`,
-      next: isLive
-        ? `Choose another name, or update the existing secret.${view.focus === undefined ? '' : otherClusterAdvice}`
-        : `Chatelaine can’t overwrite a deleted secret. Restore it, or ${destroy}`,
-    });
-  } catch (error) {
-    if (!isKnownError(error, 'vault-missing')) throw error;
-  }
+  const metadata = await readMetadataIfAny(vault, path, call);
+  if (metadata === undefined) return;
+  const { versions, currentVersion } = metadata;
+  const isLive = versions.find(({ version }) => version === currentVersion)?.state === 'live';
+  const permit = isLive ? undefined : await operations.permitDeletion(path, view, call);
+  const destroy = permit
+    ? `delete it permanently: ${storedCommand(destroyCommand(vault.mount, path, permit))}`
+    : 'choose another name.';
+  throw errorBeforeChange({
+    code: 'manifest-exists',
+    activity: 'planning a new secret',
+    problem: `${where} already exists in Vault (version ${currentVersion}${isLive ? '' : ', deleted'})`,
+    next: isLive
+      ? `Choose another name, or update the existing secret.${view.focus === undefined ? '' : otherClusterAdvice}`
+      : `Chatelaine can’t overwrite a deleted secret. Restore it, or ${destroy}`,
+  });
 }
 
 interface ParsedRequest {

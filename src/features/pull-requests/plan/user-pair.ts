@@ -1,7 +1,7 @@
 /** Plans a pull request that converts a static role's secret to a user pair. */
 
 import { assertReaderEditable } from '../../../changes/checks/edit-checks.ts';
-import { isKnownError } from '../../../core/errors.ts';
+import { fallBackOn } from '../../../core/errors.ts';
 import { formatObjectName, manifestName, RoleName, VaultPath } from '../../../core/names/names.ts';
 import { activeUserField } from '../../../core/ports/secret-sync.ts';
 import type { StaticRole } from '../../../core/ports/vault.ts';
@@ -58,13 +58,9 @@ async function findUsers(
 ): Promise<UserPairRequest['users']> {
   const missing: string[] = [];
   const findOrNote = async <T>(what: string, asked: Promise<T>): Promise<T | undefined> => {
-    try {
-      return await asked;
-    } catch (error) {
-      if (!isKnownError(error, 'vault-missing')) throw error;
-      missing.push(what);
-      return undefined;
-    }
+    const found = await asked.catch(fallBackOn(['vault-missing'], undefined));
+    if (found === undefined) missing.push(what);
+    return found;
   };
   const find = async (key: string): Promise<UserPairUser> => {
     const name = RoleName.parse(`${role.name}-${key}`);

@@ -7,7 +7,7 @@
 
 import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts';
 import { assertCanAdd } from '../../../changes/operations/version/plan.ts';
-import { isKnownError } from '../../../core/errors.ts';
+import { fallBackOn } from '../../../core/errors.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
 import {
   formatObjectName,
@@ -110,12 +110,8 @@ async function checkExistingPath(
 ): Promise<boolean> {
   const { actor, permissions, vault, call } = context;
   if (origin === 'own' || permissions.allows(actor, 'rotate', { namespace, path, isChosen: true })) {
-    try {
-      await vault.keys(path, call);
-      return true;
-    } catch (error) {
-      if (!isKnownError(error, 'vault-missing', 'vault-deleted')) throw error;
-    }
+    const keys = await vault.keys(path, call).catch(fallBackOn(['vault-missing', 'vault-deleted'], false));
+    if (keys !== false) return true;
   }
   await assertPathIsFree(context, path);
   return false;

@@ -1,6 +1,6 @@
 /** Decides which values an edited ExternalSecret needs, and at which path of one mount. */
 
-import { isKnownError } from '../../../core/errors.ts';
+import { fallBackOn } from '../../../core/errors.ts';
 import { isInFocus, locate } from '../../../core/names/locate.ts';
 import type { KeyName, PlainObjectName, VaultPath } from '../../../core/names/names.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
@@ -97,11 +97,8 @@ async function readExisting(
     throw unclearEdit(`the ExternalSecret reads more than ${maxPaths} Vault paths`);
   const existing = new Map<VaultPath, readonly KeyName[]>();
   for (const path of paths) {
-    try {
-      existing.set(path, await existingKeyNames(vault, path, call));
-    } catch (error) {
-      if (!isKnownError(error, 'vault-denied')) throw error;
-    }
+    const keys = await existingKeyNames(vault, path, call).catch(fallBackOn(['vault-denied'], undefined));
+    if (keys !== undefined) existing.set(path, keys);
   }
   // A template can render a missing key as an empty string, so no failed sync would reveal a wrong assumption.
   if (secret.templateInputs !== undefined && extractedPaths(secret).some((path) => !existing.has(path))) {

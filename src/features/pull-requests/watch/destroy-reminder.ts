@@ -1,5 +1,6 @@
 /** Reminds people to destroy a soft-deleted path when its grace period ends. */
 
+import { readMetadataIfAny } from '../../../changes/holders/read-path.ts';
 import type { Call } from '../../../core/async/call.ts';
 import type { Card } from '../../../core/cards/card.ts';
 import type { Clock } from '../../../core/clock.ts';
@@ -81,13 +82,8 @@ async function isStillDeleted(
   { path, version }: DeletedPath,
   call: Call,
 ): Promise<boolean> {
-  try {
-    const { currentVersion, versions } = await vault.metadata(path, call);
-    return currentVersion === version && versions.every(({ state }) => state !== 'live');
-  } catch (error) {
-    if (isKnownError(error, 'vault-missing')) return false;
-    throw error;
-  }
+  const metadata = await readMetadataIfAny(vault, path, call);
+  return metadata?.currentVersion === version && metadata.versions.every(({ state }) => state !== 'live');
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import { type Card, replyFor } from '../../../core/cards/card.ts';
-import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { ChatelaineError, fallBackOn, isKnownError } from '../../../core/errors.ts';
 import { cardInView } from '../../../engine/views.ts';
 import type { ProposalRecord, StoredProposal } from '../../../workflows/proposals/proposal.ts';
 import { idAfterMerge, type ProposalWatchOptions } from './options.ts';
@@ -122,9 +122,7 @@ export class ProposalMessages {
 }
 
 /** Ignores the error if Slack refuses a message, for example because the channel is gone. Retrying wouldn't help. */
-export function ignoreRefusal(error: unknown): void {
-  if (!isKnownError(error, 'slack-refused')) throw error;
-}
+export const ignoreRefusal = fallBackOn(['slack-refused'], undefined);
 
 function earlierCardPending(): ChatelaineError {
   return new ChatelaineError({

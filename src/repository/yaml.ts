@@ -178,7 +178,7 @@ export interface ListInText {
 export function insertItem(location: ListInText, at: number, lines: readonly string[]): Edit {
   const { text, list, keyAt } = location;
   if (list.flow === true) return insertInFlow(location, at, lines.join(' '));
-  const indent = ' '.repeat(dashColumn(location, 0));
+  const indent = indentTo(text, dashOffset(location, 0));
   const written = lines.map((line, index) => (index === 0 ? `${indent}- ${line}` : `${indent}  ${line}`));
   const before: unknown = list.items[at - 1];
   const place = before === undefined ? nextLineStart(text, keyAt) : lineStartAfter(text, nodeEnd(before));
@@ -196,10 +196,9 @@ export function removeItem(location: ListInText, at: number): Edit | undefined {
     : undefined;
 }
 
-/** The column of the dashes. */
-export function dashColumn(location: ListInText, at: number): number {
-  const dash = dashOffset(location, at);
-  return dash - lineStart(location.text, dash);
+/** Returns the spaces that indent a line to the column of a position. */
+export function indentTo(text: string, at: number): string {
+  return ' '.repeat(at - lineStart(text, at));
 }
 
 function dashOffset({ list }: ListInText, at: number): number {
@@ -243,8 +242,7 @@ function removeFromFlow({ text, list }: ListInText, at: number): Edit | undefine
 /** Inserts lines in a map that has one key per line: after `afterKey` if it exists, or else after the last key. */
 export function insertPair(text: string, map: YAMLMap, lines: readonly string[], afterKey?: string): Edit {
   const previous = afterKey === undefined ? undefined : findPair(map, afterKey)?.value;
-  const key = nodeStart(map.items[0]?.key);
-  const indent = ' '.repeat(key - lineStart(text, key));
+  const indent = indentTo(text, nodeStart(map.items[0]?.key));
   return insertLines(
     text,
     lineStartAfter(text, nodeEnd(previous ?? map)),

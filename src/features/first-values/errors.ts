@@ -1,4 +1,5 @@
-/** The error for first values that can't be provided. */
+/** The errors for first values that can't be provided. */
+import { say, suggest } from '../../core/cards/message.ts';
 import { ChatelaineError, type ErrorDetails } from '../../core/errors.ts';
 
 export function cannotProvide(
@@ -7,4 +8,14 @@ export function cannotProvide(
 ): ChatelaineError {
   const activity = `providing the values of ${target}`;
   return new ChatelaineError({ code: 'bad-argument', activity, state: 'Nothing was changed.', ...details });
+}
+
+export function valuesOverdue(target: string, problem: string, state: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'deadline-passed',
+    activity: `waiting for the values of ${target}`,
+    problem,
+    state,
+    next: say`When you are ready, run ${suggest('secret new', { target })}.`,
+  });
 }

@@ -4,7 +4,7 @@
  */
 
 import type { Call } from '../../core/async/call.ts';
-import { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import type { Lease } from '../../core/ports/leases.ts';
 import { RecordStore, type RecordStoreOptions } from '../../engine/records/records.ts';
 import { beforeRestore } from '../../engine/records/signed-lease.ts';
@@ -43,12 +43,5 @@ function signaturesOf({ annotations }: Lease): readonly string[] {
 }
 
 export function wrongKey(problem: string, next: string): ChatelaineError {
-  const state = 'Nothing was changed.';
-  return new ChatelaineError({
-    code: 'config-invalid',
-    activity: 'checking the signing key',
-    problem,
-    state,
-    next,
-  });
+  return errorBeforeChange({ code: 'config-invalid', activity: 'checking the signing key', problem, next });
 }

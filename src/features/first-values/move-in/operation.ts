@@ -28,6 +28,7 @@ import { noEffects } from '../../../engine/gate.ts';
 import { defineOperation, type StepContext } from '../../../engine/operation.ts';
 import { inVault } from '../../../engine/plan-steps.ts';
 import { despiteOutage } from '../../../engine/worker-job.ts';
+import { valuesOverdue } from '../errors.ts';
 import { findNeeds } from '../offer/needs.ts';
 import { leaksUncheckedCard, moveInCard } from './cards.ts';
 import { copiedLeakField, copyCautions } from './cautions.ts';
@@ -138,7 +139,8 @@ async function awaitCopy(context: Context): Promise<void> {
       })),
     renew: (open) => renew(context, open),
     check: (actor) => checkMoveIn({ ...context, state: context.state, actor }),
-    nobodyWrote: () => nobodyCopied(target),
+    nobodyWrote: () =>
+      valuesOverdue(target, 'nobody copied the values in time', 'Chatelaine changed nothing.'),
     async assertWanted() {
       assertSameReaders(context, 'Don’t run the command that was shown.');
       await renewIfEdited();
@@ -170,16 +172,6 @@ async function afterError(context: Context): Promise<void> {
     if (isInterruption(error, context.call)) throw error;
     context.log.warn({ reason: describeUnknown(error) }, 'leaks and marks not copied');
     await context.reply(leaksUncheckedCard(context.state.target, context.actor), 'leaks unchecked');
-  });
-}
-
-function nobodyCopied(target: string): ChatelaineError {
-  return new ChatelaineError({
-    code: 'deadline-passed',
-    activity: `waiting for the values of ${target}`,
-    problem: 'nobody copied the values in time',
-    state: 'Chatelaine changed nothing.',
-    next: say`When you are ready, run ${suggest('secret new', { target })}.`,
   });
 }
 

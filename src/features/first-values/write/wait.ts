@@ -10,12 +10,12 @@ import { recordAuthor } from '../../../changes/write/record-version.ts';
 import { vaultLock } from '../../../changes/write/vault-lock.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import type { ChatelaineError } from '../../../core/errors.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
 import type { MetadataPatch, Vault } from '../../../core/ports/vault.ts';
 import type { Lock, StepContext } from '../../../engine/operation.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
-import { cannotProvide } from '../errors.ts';
+import { cannotProvide, valuesOverdue } from '../errors.ts';
 import { commandForPaths } from './command.ts';
 import { checkFirstValues } from './plan.ts';
 import { enteredWrites, type FirstValuesState, namesOfKeys, type PathWrite } from './state.ts';
@@ -44,7 +44,12 @@ export async function awaitEnteredValues(context: Context, keysPatch: KeysPatch)
     writes: () => enteredWrites(context.state),
     renew: (open) => renew(context, open, byHand),
     check: (actor) => checkFirstValues({ ...context, state: context.state, actor }),
-    nobodyWrote: () => nobodyWrote(state),
+    nobodyWrote: () =>
+      valuesOverdue(
+        state.target,
+        'nobody wrote all the entered values in time',
+        'Chatelaine generated nothing.',
+      ),
   });
   if (evidence === 'none') context.update({ warnings: [...state.warnings, noReceiptWarning] });
   context.permissions.require(context.actor, 'set', { namespace: namespaceOf(state.target) });
@@ -135,16 +140,6 @@ async function withoutWrittenKeys(
   if (written.length === keys.length) return { ...planned, keys, write, isByHand: true };
   const properties = planned.properties.filter(({ name }) => !written.includes(name));
   return { ...planned, keys, properties, before: version };
-}
-
-function nobodyWrote({ target }: FirstValuesState): ChatelaineError {
-  return new ChatelaineError({
-    code: 'deadline-passed',
-    activity: `waiting for the values of ${target}`,
-    problem: 'nobody wrote all the entered values in time',
-    state: 'Chatelaine generated nothing.',
-    next: say`When you are ready, run ${suggest('secret new', { target })}.`,
-  });
 }
 
 const unseenWarning = 'The generated values may also reach readers that appeared during the wait.';

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { assertReaderEditable } from '../../../changes/checks/edit-checks.ts';
 import { commandExample, say, suggest, type Wording } from '../../../core/cards/message.ts';
-import { amendError, ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { amendError, type ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import {
   formatObjectName,
   type KeyName,
@@ -226,10 +226,9 @@ export function userRefused(
   target: string,
   fault: { readonly problem: string; readonly next: Wording; readonly argument?: string },
 ): ChatelaineError {
-  return new ChatelaineError({
+  return errorBeforeChange({
     code: 'manifest-refused',
     activity: `planning the database password change for ${target}`,
-    state: 'Nothing was changed.',
     ...fault,
   });
 }

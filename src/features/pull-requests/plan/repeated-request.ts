@@ -8,7 +8,7 @@ import { existingKeyNames } from '../../../keys/selection/existing.ts';
 import { keyNamesOf, type ValueSource } from '../../../keys/values/sources.ts';
 import type { ProposeState } from '../../../workflows/proposals/proposal.ts';
 import type { ProposalContext } from '../../../workflows/proposals/services.ts';
-import { withCardNotes } from './state.ts';
+import { withReviewNote } from './state.ts';
 
 export interface RepeatableRequest {
   readonly target: PlainObjectName;
@@ -38,11 +38,5 @@ const note =
 
 /** Removes the write from a plan. Overwriting isn't safe, because something may have started to use the values. */
 export function withExistingValues(state: ProposeState): ProposeState {
-  const { progress, text } = withCardNotes(state, [note]);
-  return {
-    ...state,
-    sources: [],
-    progress: { ...progress, written: undefined },
-    text: text && { ...text, body: `${text.body}\n${note}\n` },
-  };
+  return withReviewNote({ ...state, sources: [], progress: { ...state.progress, written: undefined } }, note);
 }

@@ -21,6 +21,7 @@ import {
 import { withPlanned } from '../manifests/plan/planned-snapshot.ts';
 import { possibleClusters } from './remote-destinations.ts';
 import { snapshotAt } from './repository.ts';
+import { withReviewNote } from './state.ts';
 
 export type SharingContext = Pick<ProposalContext, 'fleet' | 'view' | 'gitHost' | 'gitops' | 'call'>;
 
@@ -174,7 +175,7 @@ export async function withSharingClusters(
   context: SharingContext & Pick<Context, 'actor'>,
   state: ProposeState,
 ): Promise<ProposeState> {
-  const { object, base, progress, text } = state;
+  const { object, base, progress } = state;
   // For a removal, search the repository without the planned changes, because the object is no longer there with
   // them.
   const isRemoval = progress.change === 'remove';
@@ -183,9 +184,5 @@ export async function withSharingClusters(
   if (sharedWith.length === 0) return state;
   const clusters = `${plural(sharedWith.length, 'cluster', 'clusters')} ${sharedWith.join(', ')}`;
   const note = storedText(`This change also affects ${clusters}, where the same file is deployed.`);
-  return {
-    ...state,
-    progress: { ...progress, sharedWith, notes: [note, ...progress.notes].slice(0, 10) },
-    text: text && { ...text, body: `${text.body}\n${note}\n` },
-  };
+  return withReviewNote({ ...state, progress: { ...progress, sharedWith } }, note);
 }

@@ -75,3 +75,9 @@ export function withCardNotes(state: ProposeState, notes: readonly string[]): Pr
   const { progress } = state;
   return { ...state, progress: { ...progress, notes: [...notes, ...progress.notes].slice(0, 10) } };
 }
+
+/** Adds a note both to the card and to the pull request's description. */
+export function withReviewNote(state: ProposeState, note: string): ProposeState {
+  const { text } = state;
+  return { ...withCardNotes(state, [note]), text: text && { ...text, body: `${text.body}\n${note}\n` } };
+}

@@ -8,6 +8,7 @@ import {
   describeInvalidYaml,
   detectEol,
   type Edit,
+  indentTo,
   insertPair,
   isRecord,
   nodeAt,
@@ -89,17 +90,13 @@ export function addAt(opened: OpenObject, path: readonly string[], added: PlainM
   const insertion = insertPair(text, map, lines);
   // An empty map such as `metadata: {}` is replaced in place.
   const empty = key === undefined ? undefined : removePair(text, map, key);
-  const indent = ' '.repeat(columnOf(text, nodeStart(map.items[0]?.key)));
+  const indent = indentTo(text, nodeStart(map.items[0]?.key));
   const eol = detectEol(text);
   const edit =
     empty === undefined
       ? insertion
       : { ...empty, text: lines.map((line) => `${indent}${line}${eol}`).join('') };
   return applyChecked(opened, edit, withAdded(spec, path, added));
-}
-
-function columnOf(text: string, at: number): number {
-  return at - (text.lastIndexOf('\n', at - 1) + 1);
 }
 
 export function isNonEmptyMap(value: unknown): boolean {

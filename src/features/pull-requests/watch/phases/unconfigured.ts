@@ -1,6 +1,6 @@
 /** Holds a proposal whose cluster or mount was removed from the configuration. Nothing is written to Vault for it. */
 
-import type { Card } from '../../../../core/cards/card.ts';
+import type { Card, Text } from '../../../../core/cards/card.ts';
 import type { ProposalRecord } from '../../../../workflows/proposals/proposal.ts';
 import { describeProposed, proposalCard } from '../../cards.ts';
 import { freezeBlocking, idAfterMerge, isDueToExpire } from '../options.ts';
@@ -39,31 +39,24 @@ async function followPullRequest(context: PhaseContext): Promise<void> {
 }
 
 function unconfiguredCard(record: ProposalRecord, isMerged: boolean): Card {
-  return proposalCard(record.progress, {
-    state: 'warning',
-    title: titleOf(record),
-    lines: [
-      `Nothing was changed in Vault. To continue, restore the configuration for ${describeView(record)}.`,
-      [
-        `Otherwise, ${isMerged ? 'revert the merge' : 'close the pull request'}. This request expires `,
-        { time: record.expiresAt },
-        '.',
-      ],
+  return warningCard(record, [
+    `Nothing was changed in Vault. To continue, restore the configuration for ${describeView(record)}.`,
+    [
+      `Otherwise, ${isMerged ? 'revert the merge' : 'close the pull request'}. This request expires `,
+      { time: record.expiresAt },
+      '.',
     ],
-  });
+  ]);
 }
 
 function givenUpCard(record: ProposalRecord): Card {
-  return proposalCard(record.progress, {
-    state: 'warning',
-    title: titleOf(record),
-    lines: ['This request has expired. Nothing was changed in Vault.'],
-  });
+  return warningCard(record, ['This request has expired. Nothing was changed in Vault.']);
 }
 
-function titleOf({ progress, view }: ProposalRecord): string {
+function warningCard({ progress, view }: ProposalRecord, lines: readonly Text[]): Card {
   const what = view?.focus === undefined ? 'its mount' : `cluster ${view.focus} or its Vault mount`;
-  return `${describeProposed(progress)}: ${what} is no longer configured`;
+  const title = `${describeProposed(progress)}: ${what} is no longer configured`;
+  return proposalCard(progress, { state: 'warning', title, lines });
 }
 
 function describeView({ view }: ProposalRecord): string {

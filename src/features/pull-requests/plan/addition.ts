@@ -12,7 +12,6 @@ import {
   formatObjectName,
   type KeyName,
   type ObjectName,
-  type PlainObjectName,
   type VaultPath,
 } from '../../../core/names/names.ts';
 import type { SecretRead, SyncedSecret } from '../../../core/ports/secret-sync.ts';
@@ -40,7 +39,7 @@ import { type ProposalContext, requireProposalServices } from '../../../workflow
 import { qualifiedTarget } from '../../../workflows/proposals/views.ts';
 import { plannedWrite } from '../apply/write-values.ts';
 import { planDatabaseUser, userForNewPassword } from './database-user.ts';
-import { isRepeatedRequest, type RepeatableRequest, withExistingValues } from './repeated-request.ts';
+import { isRepeatedRequest, type RequestedValues, withExistingValues } from './repeated-request.ts';
 import { readBase } from './repository.ts';
 import { type Facts, stateForChange } from './state.ts';
 
@@ -84,7 +83,7 @@ export async function planAddition(
     assertNoneHidesNested(await existingKeys(vault, path, call), keys, `adding to ${request.target}`);
   await assertNotAwaitingValue(context, { target, path, sources });
   const plan = await planManifest(context, base.snapshot, { secret, target, path, sources, existing });
-  const login = await userForNewPassword(context, request.database, { target, path, keys });
+  const login = await userForNewPassword(context, request.database, { target, path, sources });
   const all = login === undefined ? plan : await planDatabaseUser(context, base.snapshot, login, plan);
   const wholePathReaders = readers.filter(
     (reader) => reader.template === undefined && reader.reads.some((read) => readsWholePath(read, path)),
@@ -113,11 +112,8 @@ export function requestedKeysOf(sources: readonly ValueSource[]): readonly Reque
   return keyNamesOf(sources).map((key) => ({ key, isValuePending: entered.includes(key) }));
 }
 
-interface Addition {
+interface Addition extends RequestedValues {
   readonly secret: SyncedSecret;
-  readonly target: PlainObjectName;
-  readonly path: VaultPath;
-  readonly sources: readonly ValueSource[];
   /** The keys that the path has. */
   readonly existing: readonly KeyName[];
 }
@@ -244,7 +240,7 @@ function assertNoneExists(
  */
 export async function assertNotAwaitingValue(
   context: Pick<ProposalContext, 'view' | 'fleet' | 'call' | 'gitops' | 'gitHost'>,
-  { target, path, sources }: RepeatableRequest,
+  { target, path, sources }: RequestedValues,
 ): Promise<void> {
   const { view, fleet, call } = context;
   for (const each of await approvedValues(context, call)) {

@@ -16,6 +16,7 @@ import {
 import type { Database } from '../../../core/ports/databases.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
+import { keyNamesOf } from '../../../keys/values/sources.ts';
 import { HelmRefusal } from '../../../repository/errors.ts';
 import { escapeSnippet } from '../../../repository/helm-chart.ts';
 import type { ManifestChange, RepositorySnapshot } from '../../../repository/manifests.ts';
@@ -23,6 +24,7 @@ import { type ProposalContext, requireProposalServices } from '../../../workflow
 import { keyTemplate } from '../manifests/build-external-secret.ts';
 import { withPlanned } from '../manifests/plan/planned-snapshot.ts';
 import { assertNameIsFree, assertSecretIsFree, type CollisionContext } from './collisions.ts';
+import type { RequestedValues } from './repeated-request.ts';
 
 /**
  * A user name that CloudNativePG can manage. Threat: CloudNativePG rejects a Cluster with a reserved name, which
@@ -164,16 +166,10 @@ function manualEditError(
 export async function userForNewPassword(
   context: DatabaseUserContext,
   named: string | undefined,
-  {
-    target,
-    path,
-    keys,
-  }: Pick<PlannedUser, 'target'> & {
-    readonly path: VaultPath | undefined;
-    readonly keys: readonly KeyName[];
-  },
+  { target, path, sources }: RequestedValues,
 ): Promise<PlannedUser | undefined> {
-  if (named === undefined || path === undefined) return undefined;
+  if (named === undefined) return undefined;
+  const keys = keyNamesOf(sources);
   const [key, another] = keys;
   if (key === undefined || another !== undefined) {
     throw userRefused(formatObjectName(target), {

@@ -16,7 +16,7 @@ import {
 } from '../../../repository/naming/vault-paths.ts';
 import { yamlFiles } from '../../../repository/references.ts';
 import type { ProposalServices } from '../../../workflows/proposals/services.ts';
-import { isRepeatedRequest, type RepeatableRequest } from './repeated-request.ts';
+import { isRepeatedRequest, type RequestedValues } from './repeated-request.ts';
 import { assertNotReserved, type Reservations, reservedPaths } from './reserved-paths.ts';
 
 type PathContext = Pick<
@@ -128,7 +128,7 @@ async function usableCandidates(
 }
 
 /** A path whose values a reverted request left behind is free for the same request. */
-async function isFreeInVault(context: PathContext, request: RepeatableRequest): Promise<boolean> {
+async function isFreeInVault(context: PathContext, request: RequestedValues): Promise<boolean> {
   try {
     await context.vault.metadata(request.path, context.call);
     return await isRepeatedRequest(context, request);

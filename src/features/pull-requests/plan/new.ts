@@ -12,14 +12,12 @@ import type { Operations } from '../../../engine/operation.ts';
 import {
   createValues,
   describeValueSources,
-  keyNamesOf,
   type NewValues,
   userProvidedNames,
 } from '../../../keys/values/sources.ts';
 import {
   kindByCategory,
   type ManifestChange,
-  type NewObject,
   type RepositorySnapshot,
 } from '../../../repository/manifests.ts';
 import { adaptToFlux } from '../../../workflows/new-values/substituted-values.ts';
@@ -51,7 +49,7 @@ import {
 } from './database-user.ts';
 import { doubtsAbout, type Guess } from './doubts.ts';
 import { chooseNewPath } from './new-path.ts';
-import { isRepeatedRequest, type RepeatableRequest, withExistingValues } from './repeated-request.ts';
+import { isRepeatedRequest, type RequestedValues, withExistingValues } from './repeated-request.ts';
 import { readBase } from './repository.ts';
 import { reservedWarnings } from './reserved-paths.ts';
 import { type Facts, stateForChange } from './state.ts';
@@ -88,8 +86,8 @@ export async function planNewSecret(
   }
   await assertNamespaceExists(context, gitops, snapshot, { target, category, directory });
   await assertNameIsFree(context, snapshot, { kind: kindByCategory[category], target });
-  const keys = keyNamesOf(request.sources);
-  const finish = await checkPath(context, { target, path, sources: request.sources });
+  const inVault = path && { target, path, sources: request.sources };
+  const finish = await checkPath(context, inVault);
   // Check this before choosing a directory, which can fail too. If Flux already uses a Secret with this name, the
   // error should say that it exists.
   if (category === 'bootstrap')
@@ -99,14 +97,8 @@ export async function planNewSecret(
     request.category === 'bootstrap'
       ? await createValues(adaptToFlux(context, request.sources, [target]), randomBytes, provided)
       : undefined;
-  const login = await userForNewPassword(context, request.database, { target, path, keys });
-  const files = await planFiles(gitops, snapshot, {
-    request,
-    target,
-    path,
-    newValues,
-    siblings: siblingsOf(context, target),
-  });
+  const login = inVault && (await userForNewPassword(context, request.database, inVault));
+  const files = await planFiles(context, snapshot, { request, target, path }, newValues);
   await assertSecretIsFree(context, snapshot, files.object);
   const all = login === undefined ? files : await planDatabaseUser(context, snapshot, login, files);
   const { guess, doubts } = doubtsAbout(newPath, files);
@@ -174,11 +166,11 @@ const otherClusterAdvice =
 /** Throws if the path is taken. Returns a function that adapts the plan if an earlier, reverted request took it. */
 async function checkPath(
   context: PlanningContext,
-  { path, ...request }: Omit<RepeatableRequest, 'path'> & { readonly path: VaultPath | undefined },
+  request: RequestedValues | undefined,
 ): Promise<(state: ProposeState) => ProposeState> {
-  if (path !== undefined) {
-    if (await isRepeatedRequest(context, { ...request, path })) return withExistingValues;
-    await assertPathIsFree(context, path);
+  if (request !== undefined) {
+    if (await isRepeatedRequest(context, request)) return withExistingValues;
+    await assertPathIsFree(context, request.path);
   }
   return (state) => state;
 }
@@ -221,16 +213,12 @@ interface ParsedRequest {
 }
 
 function planFiles(
-  gitops: ProposalServices,
+  context: PlanningContext,
   snapshot: RepositorySnapshot,
-  {
-    request,
-    target,
-    path,
-    newValues,
-    siblings,
-  }: ParsedRequest & Pick<NewObject, 'siblings'> & { readonly newValues: NewValues | undefined },
+  { request, target, path }: ParsedRequest,
+  newValues: NewValues | undefined,
 ): Promise<ManifestChange> {
+  const gitops = requireProposalServices(context.gitops);
   const { category, sources, dnsNames, directory, store } = request;
   if (path !== undefined) {
     const keys = requestedKeysOf(sources);
@@ -239,7 +227,7 @@ function planFiles(
       category,
       directory,
       store,
-      siblings,
+      siblings: siblingsOf(context, target),
       path,
       keys,
     });

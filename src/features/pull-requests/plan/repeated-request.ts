@@ -10,7 +10,7 @@ import type { ProposeState } from '../../../workflows/proposals/proposal.ts';
 import type { ProposalContext } from '../../../workflows/proposals/services.ts';
 import { withReviewNote } from './state.ts';
 
-export interface RepeatableRequest {
+export interface RequestedValues {
   readonly target: PlainObjectName;
   readonly path: VaultPath;
   readonly sources: readonly ValueSource[];
@@ -19,7 +19,7 @@ export interface RepeatableRequest {
 /** Whether Vault still has the values that an earlier, reverted request wrote for the same secret, keys and formats. */
 export async function isRepeatedRequest(
   { vault, call, view }: Pick<ProposalContext, 'vault' | 'call' | 'view'>,
-  { target, path, sources }: RepeatableRequest,
+  { target, path, sources }: RequestedValues,
 ): Promise<boolean> {
   try {
     const metadata = await vault.metadata(path, call);

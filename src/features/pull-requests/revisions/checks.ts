@@ -9,15 +9,10 @@ import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts'
 import { assertCanAdd } from '../../../changes/operations/version/plan.ts';
 import { fallBackOn } from '../../../core/errors.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
-import {
-  formatObjectName,
-  type PlainObjectName,
-  type ResourceName,
-  type VaultPath,
-} from '../../../core/names/names.ts';
+import { formatObjectName, type PlainObjectName, type ResourceName } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { Context, Operations, View } from '../../../engine/operation.ts';
-import { userProvidedNames, type ValueSource } from '../../../keys/values/sources.ts';
+import { userProvidedNames } from '../../../keys/values/sources.ts';
 import type { RepositorySnapshot } from '../../../repository/manifests.ts';
 import type { ProposalRecord } from '../../../workflows/proposals/proposal.ts';
 import type { ProposalServices } from '../../../workflows/proposals/services.ts';
@@ -25,6 +20,7 @@ import { assertNotAwaitingValue } from '../plan/addition.ts';
 import { assertNameIsFree, assertSecretIsFree } from '../plan/collisions.ts';
 import { assertPathIsFree } from '../plan/new.ts';
 import { assertMayChoose } from '../plan/new-path.ts';
+import type { RequestedValues } from '../plan/repeated-request.ts';
 import { assertNotProposed } from '../plan/repository.ts';
 import { assertNotReserved } from '../plan/reserved-paths.ts';
 import { unclearEdit } from './errors.ts';
@@ -69,11 +65,8 @@ export async function assertNamesAreFree(
     await assertSecretIsFree(context, draft, { kind: 'ExternalSecret', target, secret });
 }
 
-export interface EditedWrite {
-  readonly target: PlainObjectName;
+export interface EditedWrite extends RequestedValues {
   readonly secret: SyncedSecret;
-  readonly path: VaultPath;
-  readonly sources: readonly ValueSource[];
   /** The keys among `sources` that the edit added. */
   readonly added: readonly string[];
   /** Whether the proposal itself has reserved the path. */

@@ -1,6 +1,6 @@
 /** The errors thrown when a manifest change can't be planned. */
 
-import { ChatelaineError, type ErrorCode } from '../core/errors.ts';
+import { ChatelaineError, type ErrorCode, type ErrorDetails } from '../core/errors.ts';
 
 /** The error for a file that can't be edited without changing more than requested. */
 export function notEditable(path: string, problem: string): ChatelaineError {
@@ -26,12 +26,8 @@ export function helmNotEditable(path: string, reason: string): HelmRefusal {
 
 const state = 'No pull request was opened.';
 
-interface Refusal {
+interface Refusal extends Pick<ErrorDetails, 'activity' | 'problem' | 'next' | 'argument'> {
   readonly code: Extract<ErrorCode, `manifest-${string}` | 'bad-argument'>;
-  readonly activity: string;
-  readonly problem: string;
-  readonly next: string;
-  readonly argument?: string;
 }
 
 /** Creates a planning error. Planning writes nothing, so the error always says that no pull request was opened. */

@@ -239,10 +239,7 @@ export interface FoundManifest extends PlannedObject {
   readonly sharedWith?: string | undefined;
 }
 
-export interface WrittenObject extends ManifestName {
-  readonly path: string;
-  readonly declaration?: Declaration | undefined;
-}
+export type WrittenObject = Omit<PlannedObject, 'secret' | 'builtBy'>;
 
 export interface ManifestName {
   readonly kind: ManifestKind;

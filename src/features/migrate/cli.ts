@@ -4,21 +4,17 @@ import { randomUUID } from 'node:crypto';
 import { openGit, openKubernetes, type StartOptions, serviceSourceOf } from '../../app/connect/adapters.ts';
 import { readSigningKeys } from '../../app/signing-keys.ts';
 import { ChatelaineError, errorBeforeChange, isKnownError } from '../../core/errors.ts';
-import type { RecordCheck } from '../../engine/doctor.ts';
 import { RecordStore } from '../../engine/records/records.ts';
 import type { SigningKeys } from '../../engine/records/signature.ts';
 import { type LoadedConfiguration, loadConfiguration } from '../../setup/config/load.ts';
 import type { TerminalSession } from '../feature.ts';
 import { createProposalServices } from '../pull-requests/exports.ts';
-import { migrate } from './migrate.ts';
+import { type MigrateOptions, migrate } from './migrate.ts';
 import { assertBotKey, runInBotPod, wrongKey } from './signing-key.ts';
 
-interface MigrateTerminal {
+interface MigrateTerminal extends Pick<MigrateOptions, 'write' | 'isDryRun' | 'checks'> {
   readonly input: NodeJS.ReadableStream & { readonly isTTY?: boolean };
-  readonly write: (text: string) => void;
   readonly signal: AbortSignal;
-  readonly isDryRun: boolean;
-  readonly checks: readonly RecordCheck[];
 }
 
 export async function migrateRecords(session: TerminalSession): Promise<number> {

@@ -4,9 +4,7 @@ import type { Card } from '../../core/cards/card.ts';
 import type { ProposalProgress, ProposalRecord } from '../../workflows/proposals/proposal.ts';
 import { describeProposed, describeUndone, proposalCard } from './cards.ts';
 
-type EditDetails = Pick<ProposalRecord, 'branch' | 'edit' | 'progress'> & {
-  readonly object: { readonly path: string };
-};
+type EditDetails = Pick<ProposalRecord, 'branch' | 'edit' | 'progress' | 'object'>;
 
 /** The state of the person's branch. `expires` is in ISO 8601. */
 export interface EditStatus {

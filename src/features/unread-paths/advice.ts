@@ -11,19 +11,10 @@ import { leakedPathsOf } from '../../keys/records/leaked-paths.ts';
 import { findLeaves } from '../../keys/selection/nested.ts';
 import { findUnreplacedLeaks } from '../../keys/state/leaks-in-use.ts';
 import { findUnrevokedLeaks } from '../../keys/state/unrevoked-leaks.ts';
+import type { ReasonToKeep } from './cards.ts';
 import type { UnreadPath, UnreadSource } from './find.ts';
 import { maxLastReaders } from './last-readers.ts';
 import { resembles } from './same-app.ts';
-
-export type ReasonToKeep =
-  | 'keys'
-  | 'leak'
-  | 'in-use'
-  | 'awaited'
-  | 'managed'
-  | 'written'
-  | 'held'
-  | 'unchecked';
 
 /** `needed` means that stored data may depend on the key, or that the bot doesn't know it. */
 function classifyKey(

@@ -9,7 +9,6 @@ import { listSome } from '../../core/ports/doctor.ts';
 import { undeleteCommand } from '../../core/ports/vault.ts';
 import { nameOrCount } from '../../core/text.ts';
 import { walkLimits } from '../../keys/catalog/walk-mount.ts';
-import type { ReasonToKeep } from './advice.ts';
 import { maxInspected, type UnreadGap, type UnreadPath } from './find.ts';
 
 export const unseenReaders =
@@ -32,7 +31,7 @@ export function describeGaps(gaps: readonly UnreadGap[]): readonly string[] {
   return [...new Set(gaps)].map((gap) => gapTexts[gap]);
 }
 
-const reasonsToKeep: Readonly<Record<ReasonToKeep, string>> = {
+const reasonsToKeep = {
   keys: 'one of its keys is unknown, or may protect a database, volume or backup',
   leak: 'it has an open leak',
   'in-use': 'a pod or another object may still use its old Secret',
@@ -42,6 +41,8 @@ const reasonsToKeep: Readonly<Record<ReasonToKeep, string>> = {
   held: 'changes to it are frozen, or Vault may have lost data',
   unchecked: 'Chatelaine couldn’t check everything that may need it',
 };
+
+export type ReasonToKeep = keyof typeof reasonsToKeep;
 
 export interface AdvisedPath extends UnreadPath {
   readonly vendorKeys: readonly KeyName[];

@@ -16,7 +16,7 @@ import {
   verifyVersion,
   writeVersion,
 } from '../../../changes/operations/version/steps.ts';
-import { failedWriteResult, type PendingValues } from '../../../changes/write/pending-values.ts';
+import { failedWriteResult } from '../../../changes/write/pending-values.ts';
 import { recordVersion } from '../../../changes/write/record.ts';
 import { retractVerifiedVersion } from '../../../changes/write/record-version.ts';
 import { watchVersion } from '../../../changes/write/watch-version.ts';
@@ -34,6 +34,7 @@ import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { isStricter, locationsPatch, readLocations } from '../../../keys/metadata/locations.ts';
 import { placeholdersPatch } from '../../../keys/metadata/placeholders.ts';
 import { createValues, valueSourcesPatch } from '../../../keys/values/sources.ts';
+import type { OperationSources } from '../../feature.ts';
 import { isPlaceholder, type OfferedKey } from '../offer/keys.ts';
 import { firstValuesCard } from './cards.ts';
 import { checkFirstValues, sourcesOfKeys, valuesAt } from './plan.ts';
@@ -51,12 +52,7 @@ import { awaitEnteredValues } from './wait.ts';
 
 type Context = StepContext<FirstValuesState>;
 
-interface Sources {
-  readonly random: Random;
-  readonly pendingValues: PendingValues;
-}
-
-export function firstValuesOperation(sources: Sources): DeliveringOperation {
+export function firstValuesOperation(sources: OperationSources): DeliveringOperation {
   return defineOperation({
     ...firstValuesType,
     card: firstValuesCard,
@@ -97,7 +93,7 @@ export function firstValuesOperation(sources: Sources): DeliveringOperation {
 }
 
 /** Each path is recorded right after its write, so that its encryption keys are marked even if a later one fails. */
-async function writePaths(context: Context, { random, pendingValues }: Sources): Promise<void> {
+async function writePaths(context: Context, { random, pendingValues }: OperationSources): Promise<void> {
   const entered = pendingValues.get(context.id);
   for (const [index, part] of contextsOfPaths(context).entries()) {
     try {

@@ -1,15 +1,15 @@
 /** Starts the write of an accepted offer, at once or when its values have been entered on the one-time page. */
 
 import { handlePage, type PageOptions } from '../../../changes/entry/page.ts';
-import { enterAtPrompt, type ValueFiles } from '../../../changes/entry/terminal.ts';
+import { enterAtPrompt } from '../../../changes/entry/terminal.ts';
 import type { EntryWrite } from '../../../changes/entry/write.ts';
 import type { SetContext } from '../../../changes/operations/set/plan.ts';
 import type { Card, CommandReply } from '../../../core/cards/card.ts';
-import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
 import { parseStored } from '../../../engine/records/unknown-fields.ts';
 import { operationIdOf, type StartContext, start } from '../../../engine/start.ts';
-import type { ValueHandler, ValueRequests } from '../../../keys/values/request.ts';
+import type { CommandContext } from '../../../interfaces/dispatcher/command.ts';
+import type { ValueHandler } from '../../../keys/values/request.ts';
 import { valueLinkCard } from '../../../keys/values/request-cards.ts';
 import { createDataChecks } from '../../../workflows/lost-data/hold.ts';
 import { FirstValuesRequest } from '../../../workflows/new-values/request.ts';
@@ -26,11 +26,8 @@ import { locksOfPaths } from './wait.ts';
 type Starter = StartContext & Pick<SetContext, 'vault' | 'call'> & { readonly records: RecordStore };
 
 export type ProvideContext = Starter &
-  SetContext & {
-    readonly valueRequests?: ValueRequests | undefined;
-    readonly valueFiles?: ValueFiles | undefined;
-    reviewWork(work: PlannedWork): Promise<PassedPlan>;
-  };
+  SetContext &
+  Pick<CommandContext, 'valueRequests' | 'valueFiles' | 'reviewWork'>;
 
 function acceptOffer({ app, offer }: FoundOffer, { oldData, reason }: FirstValuesRequest): AcceptedOffer {
   return { app, offer: oldData === true ? withOldValues(offer) : offer, reason };

@@ -6,7 +6,6 @@ import { attempt } from '../../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { type Card, replyFor } from '../../../core/cards/card.ts';
 import { CommitId, type VaultPath } from '../../../core/names/names.ts';
-import type { Random } from '../../../core/secret-value.ts';
 import { defineOperation } from '../../../engine/operation.ts';
 import { type StartContext, start } from '../../../engine/start.ts';
 import { readChanges } from '../../../keys/metadata/changes.ts';
@@ -26,6 +25,7 @@ import {
   requireProposalServices,
   servicesInView,
 } from '../../../workflows/proposals/services.ts';
+import type { OperationSources } from '../../feature.ts';
 import { valueMissing } from '../plan/addition.ts';
 import { stepsOfApply } from '../plan-steps.ts';
 import { applyCard } from './cards.ts';
@@ -38,16 +38,11 @@ import { recordApproved, writeApproved } from './write-values.ts';
 
 export const applyType = { kind: 'apply', state: ApplyState };
 
-export interface ApplyOptions {
-  readonly random: Random;
-  readonly gitops: ProposalServices | undefined;
-}
-
 /**
  * The operation that runs after a proposal is merged. It generates the values and writes them to Vault before it asks
  * the deployer to apply the commit, because the cluster reads them as soon as the commit is applied. Safe to repeat.
  */
-export function applyOperation({ random, gitops }: ApplyOptions): DeliveringOperation {
+export function applyOperation({ random, gitops }: OperationSources): DeliveringOperation {
   return defineOperation({
     ...applyType,
     card: applyCard,

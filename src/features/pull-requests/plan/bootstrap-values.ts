@@ -8,14 +8,9 @@ import {
 } from '../../../changes/write/entry-outcome.ts';
 import type { Card, CommandReply } from '../../../core/cards/card.ts';
 import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
-import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
 import { parseStored } from '../../../engine/records/unknown-fields.ts';
-import {
-  type ValueHandler,
-  type ValueRequests,
-  type ValueSubject,
-  writeOperationId,
-} from '../../../keys/values/request.ts';
+import type { CommandContext } from '../../../interfaces/dispatcher/command.ts';
+import { type ValueHandler, type ValueSubject, writeOperationId } from '../../../keys/values/request.ts';
 import { valueLinkCard } from '../../../keys/values/request-cards.ts';
 import { userProvidedNames } from '../../../keys/values/sources.ts';
 import { proposalSubject } from '../../../workflows/proposals/proposal.ts';
@@ -31,10 +26,7 @@ import { withCardNotes } from './state.ts';
  * leaves nothing to clean up.
  */
 export async function askForValues(
-  context: ProposalContext & {
-    readonly valueRequests?: ValueRequests;
-    reviewWork(work: PlannedWork): Promise<PassedPlan>;
-  },
+  context: CommandContext,
   request: NewSecretRequest,
   moreNotes: readonly string[],
 ): Promise<CommandReply> {

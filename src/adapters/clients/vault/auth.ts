@@ -3,7 +3,14 @@
 import { readFile } from 'node:fs/promises';
 import { type ChatelaineError, type ErrorCode, errorBeforeChange } from '../../../core/errors.ts';
 import type { HttpResponse } from '../http.ts';
-import { isFromVault, parseResponse, type RequestInfo, responseError } from './errors.ts';
+import {
+  isFromVault,
+  parseResponse,
+  queryInfo,
+  type RequestInfo,
+  responseError,
+  updateInfo,
+} from './errors.ts';
 import { apiPath, sendRequest, type VaultConnection } from './request.ts';
 import { AuthResponse, Renewal, TokenLookup } from './schemas.ts';
 
@@ -43,12 +50,7 @@ export async function lookUpToken(
   signal: AbortSignal,
   onRefusal?: (response: HttpResponse) => undefined,
 ): Promise<Omit<IssuedToken, 'token'> | undefined> {
-  const info: RequestInfo = {
-    activity: "looking up the bot's token",
-    path: 'auth/token/lookup-self',
-    capability: 'read',
-    writes: false,
-  };
+  const info = queryInfo('read', 'auth/token/lookup-self', "looking up the bot's token");
   const request = { method: 'GET', path: info.path, headers: { 'x-vault-token': token } } as const;
   const response = await sendRequest(connection, info, request, signal);
   if (response.status === 403) return onRefusal?.(response);
@@ -67,12 +69,7 @@ export async function revokeToken(
   headers: Readonly<Record<string, string>>,
 ): Promise<void> {
   const path = 'auth/token/revoke-self';
-  const info: RequestInfo = {
-    activity: "revoking the bot's token",
-    path,
-    capability: 'update',
-    writes: true,
-  };
+  const info = updateInfo(path, "revoking the bot's token");
   const request = { method: 'POST', path, headers } as const;
   await sendRequest(connection, info, request, AbortSignal.timeout(2_000)).catch(() => undefined);
 }
@@ -92,12 +89,7 @@ export async function logIn(
     return { token, ...lookup };
   }
   const jwt = await readToken(auth.tokenFile);
-  const info: RequestInfo = {
-    activity: 'logging in to Vault',
-    path: `auth/${auth.mount}/login`,
-    capability: 'update',
-    writes: false,
-  };
+  const info = queryInfo('update', `auth/${auth.mount}/login`, 'logging in to Vault');
   const path = apiPath('auth', auth.mount, 'login');
   const request = { method: 'POST', path, json: { role: auth.role, jwt } } as const;
   const response = await sendRequest(connection, info, request, signal);
@@ -199,12 +191,7 @@ export async function renewToken(
   issued: IssuedToken,
   signal: AbortSignal,
 ): Promise<IssuedToken | undefined> {
-  const info: RequestInfo = {
-    activity: "renewing the bot's token",
-    path: 'auth/token/renew-self',
-    capability: 'update',
-    writes: false,
-  };
+  const info = queryInfo('update', 'auth/token/renew-self', "renewing the bot's token");
   const headers = { 'x-vault-token': issued.token };
   const request = { method: 'POST', path: info.path, headers, json: {} } as const;
   const response = await sendRequest(connection, info, request, signal);

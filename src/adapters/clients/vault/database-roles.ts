@@ -10,7 +10,7 @@ import type {
 } from '../../../core/ports/vault.ts';
 import { oneLine } from '../../../core/sanitize.ts';
 import type { RequestAsBot } from './bot-client.ts';
-import { missingError, parseResponse, type RequestInfo } from './errors.ts';
+import { missingError, parseResponse, queryInfo } from './errors.ts';
 import { type Kv, sendAndReadClock } from './read.ts';
 import { apiPath } from './request.ts';
 
@@ -60,12 +60,7 @@ async function readRole<Schema extends z.ZodType>(
   call: Call,
 ): Promise<z.infer<Schema>> {
   const path = `${role.mount}/${kind}/${role.name}`;
-  const info: RequestInfo = {
-    activity: `reading the Vault role ${role.name}`,
-    path,
-    capability: 'read',
-    writes: false,
-  };
+  const info = queryInfo('read', path, `reading the Vault role ${role.name}`);
   const response = await send(info, { method: 'GET', path: apiPath(path) }, call);
   if (response.status === 404) throw missingError(info, path);
   return parseResponse(info, schema, response);

@@ -20,6 +20,19 @@ export interface RequestInfo {
   readonly isRepeatable?: true;
 }
 
+/** Describes a request that changes no secret or setting. A login is one, although it needs `update`. */
+export function queryInfo(
+  capability: RequestInfo['capability'],
+  path: string,
+  activity: string,
+): RequestInfo {
+  return { activity, path, capability, writes: false };
+}
+
+export function updateInfo(path: string, activity: string): RequestInfo {
+  return { activity, path, capability: 'update', writes: true };
+}
+
 /**
  * Whether an HTTP status is a redirect. The bot never follows one, because that would send its token to another
  * address.

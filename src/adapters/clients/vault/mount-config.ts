@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
 import { isKnownError } from '../../../core/errors.ts';
-import { parseResponse, type RequestInfo } from './errors.ts';
+import { parseResponse, queryInfo } from './errors.ts';
 import type { Kv } from './read.ts';
 import { apiPath } from './request.ts';
 
@@ -24,7 +24,7 @@ export function mountMaxVersionsReader(kv: Kv): (call: Call) => Promise<number |
 
 async function readLimit({ mount, send }: Kv, call: Call): Promise<number | undefined> {
   const path = `${mount}/config`;
-  const info: RequestInfo = { path, capability: 'read', writes: false, activity: `reading ${path}` };
+  const info = queryInfo('read', path, `reading ${path}`);
   try {
     return parseResponse(info, Config, await send(info, { method: 'GET', path: apiPath(path) }, call)).data
       .max_versions;

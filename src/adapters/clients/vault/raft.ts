@@ -6,7 +6,7 @@ import { attempt } from '../../../core/async/interruption.ts';
 import type { RaftPeer, RaftStatus } from '../../../core/ports/vault.ts';
 import { parseDuration } from '../../../core/time.ts';
 import type { HttpResponse } from '../http.ts';
-import { type RequestInfo, responseError } from './errors.ts';
+import { queryInfo, responseError } from './errors.ts';
 import type { Kv } from './read.ts';
 import { ErrorBody } from './schemas.ts';
 
@@ -35,12 +35,7 @@ const State = z.object({
  * information, so any other failure is returned as the reason for an unknown state. Safe to repeat.
  */
 export async function readRaft(kv: Pick<Kv, 'send'>, call: Call): Promise<RaftStatus> {
-  const info: RequestInfo = {
-    activity: 'reading the Raft state',
-    path: raftPath,
-    capability: 'read',
-    writes: false,
-  };
+  const info = queryInfo('read', raftPath, 'reading the Raft state');
   return attempt(call, async () => {
     const response = await kv.send(info, { method: 'GET', path: raftPath }, call);
     if (isWithoutRaft(response)) return unavailable('Vault doesn’t use Raft storage');

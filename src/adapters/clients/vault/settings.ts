@@ -11,7 +11,7 @@ import { trimEndSlashes } from '../../../core/text.ts';
 import { Transport } from '../http.ts';
 import type { Network } from '../pool.ts';
 import { annotate, type LockingKv } from './annotate.ts';
-import { type RequestInfo, responseError } from './errors.ts';
+import { queryInfo, type RequestInfo, responseError, updateInfo } from './errors.ts';
 import { ProductDetector } from './product.ts';
 import { getKeyNames, getMetadata } from './read.ts';
 import { type ApiRequest, apiPath, openClient, sendRequest } from './request.ts';
@@ -66,7 +66,7 @@ export function openSettings({
   };
   return {
     async read(path: string, call: Call): Promise<Readonly<Record<string, unknown>> | undefined> {
-      const info: RequestInfo = { activity: `reading ${path}`, path, capability: 'read', writes: false };
+      const info = queryInfo('read', path, `reading ${path}`);
       const response = await send(info, { method: 'GET' }, call);
       // Vault returns 400 for an audit header that isn't configured.
       if (response.status === 404 || response.status === 400) return undefined;
@@ -75,13 +75,7 @@ export function openSettings({
     },
     async write(path: string, json: Readonly<Record<string, unknown>>, call: Call): Promise<void> {
       // Each write sets the complete desired state, so it is safe to retry.
-      const info: RequestInfo = {
-        activity: `writing ${path}`,
-        path,
-        capability: 'update',
-        writes: true,
-        isRepeatable: true,
-      };
+      const info: RequestInfo = { ...updateInfo(path, `writing ${path}`), isRepeatable: true };
       const response = await send(info, { method: 'POST', json }, call);
       if (response.status === 404) throw notMountedError(info);
       if (response.status !== 200 && response.status !== 204) throw responseError(info, response);

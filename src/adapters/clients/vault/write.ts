@@ -20,6 +20,7 @@ import {
   parseResponse,
   type RequestInfo,
   responseError,
+  updateInfo,
 } from './errors.ts';
 import { describeRequest, getMetadata, type Kv } from './read.ts';
 import { apiPath } from './request.ts';
@@ -139,12 +140,7 @@ export async function deleteVersions(
  */
 export async function rotateStaticRole(send: RequestAsBot, role: StaticRole, call: Call): Promise<void> {
   const path = `${role.mount}/rotate-role/${role.name}`;
-  const info: RequestInfo = {
-    activity: `rotating the static role ${role.name}`,
-    path,
-    capability: 'update',
-    writes: true,
-  };
+  const info = updateInfo(path, `rotating the static role ${role.name}`);
   const response = await send(info, { method: 'POST', path: apiPath(path), json: {} }, call);
   if (response.status === 204 || response.status === 200) return;
   if (isRefusedWith(response, 'no static role found')) throw missingError(info, path);

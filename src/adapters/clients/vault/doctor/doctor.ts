@@ -2,9 +2,8 @@
 
 import type { Call } from '../../../../core/async/call.ts';
 import { shell } from '../../../../core/cards/shell-command.ts';
-import type { VaultMount } from '../../../../core/names/names.ts';
 import { beyondLimit, type DoctorCheck, type Finding, findingsFor } from '../../../../core/ports/doctor.ts';
-import type { Replica, Vault } from '../../../../core/ports/vault.ts';
+import type { Vault } from '../../../../core/ports/vault.ts';
 import { revokeToken, type VaultAuth } from '../auth.ts';
 import { actorHeaders } from '../bot-client.ts';
 import type { Kv } from '../read.ts';
@@ -23,10 +22,8 @@ export interface VaultDoctorOptions {
   readonly connection: VaultConnection;
   /** The URL that the bot sends its requests to. */
   readonly address: string;
-  readonly mount: VaultMount;
   readonly auth: VaultAuth;
-  readonly replicas: (call: Call) => Promise<readonly Replica[]>;
-  readonly health: Pick<Vault, 'fault' | 'expiringCertificate'>;
+  readonly vault: Vault;
   readonly reads: (call: Call) => Promise<VaultReads>;
 }
 
@@ -35,16 +32,16 @@ export interface VaultDoctorOptions {
  * token in use may predate a breaking change to the role.
  */
 export function createVaultDoctorCheck(options: VaultDoctorOptions): DoctorCheck {
-  const { connection, auth, address } = options;
+  const { connection, auth, address, vault } = options;
   return {
     area: 'Vault',
     async inspect(call) {
-      const states = await options.replicas(call);
+      const states = await vault.replicas(call);
       const service = await inspectService(address, states, connection, call.signal);
       const clocks = await inspectClocks(states, connection, call.signal);
       const login = await inspectAuth(connection, auth, call.signal);
       const { issued } = login;
-      const health = issued === undefined ? await inspectFault(options.health, states, call) : [];
+      const health = issued === undefined ? await inspectFault(vault, states, call) : [];
       const rest =
         issued === undefined
           ? [findings.unknown('the bot’s Vault permissions', 'the check requires a successful login')]
@@ -52,7 +49,7 @@ export function createVaultDoctorCheck(options: VaultDoctorOptions): DoctorCheck
       return [
         ...checkReplicas(states),
         ...health,
-        ...checkCertificate(options.health.expiringCertificate()),
+        ...checkCertificate(vault.expiringCertificate()),
         ...checkRelease(states),
         ...service,
         ...clocks,
@@ -72,10 +69,10 @@ async function inspectWithToken(
   token: string,
   call: Call,
 ): Promise<readonly Finding[]> {
-  const { connection, mount, auth } = options;
+  const { connection, vault, auth } = options;
   const headers = { ...actorHeaders(call), 'x-vault-token': token };
   const kv: Kv = {
-    mount,
+    mount: vault.mount,
     clock: connection.clock,
     send: (info, request, { signal }) =>
       sendRequest(connection, info, { ...request, headers: { ...request.headers, ...headers } }, signal),

@@ -8,19 +8,14 @@ import type { VaultMount, VaultPath } from '../../../../core/names/names.ts';
 import { type Finding, findingsFor, listSome, type MakeProblem } from '../../../../core/ports/doctor.ts';
 import { credentialsPath, type StaticRole } from '../../../../core/ports/vault.ts';
 import { count } from '../../../../core/text.ts';
-import { parseResponse, type RequestInfo, responseError } from '../errors.ts';
+import { parseResponse, queryInfo, responseError } from '../errors.ts';
 import { raftPath } from '../raft.ts';
 import type { Kv } from '../read.ts';
 import { CapabilitiesSelf } from '../schemas.ts';
 
 export async function inspectPolicy(kv: Kv, reads: VaultReads, call: Call): Promise<readonly Finding[]> {
   const path = 'sys/capabilities-self';
-  const info: RequestInfo = {
-    activity: 'checking the bot’s Vault permissions',
-    path,
-    capability: 'update',
-    writes: false,
-  };
+  const info = queryInfo('update', path, 'checking the bot’s Vault permissions');
   const request = { method: 'POST', path, json: { paths: pathsToCheck(kv.mount, reads) } } as const;
   const response = await kv.send(info, request, call);
   if (response.status === 403) {

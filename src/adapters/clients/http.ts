@@ -240,7 +240,7 @@ export async function sendOnce(
     // sends one to release each lock (a Lease), so every release would cost a new handshake.
     dispatcher.dispatch({ origin, path: pathname + search, method, headers, body, reset: false }, collector);
     const { status, headers: received, text } = await collector.response;
-    const content = wantsText === true ? { body: text, isJson: false } : parseJson(text);
+    const content = wantsText === true ? { body: text, isJson: false } : parseJsonBody(text);
     const needsTls = status === 400 && /HTTP request (?:to an|was sent to) HTTPS/.test(text ?? '');
     return {
       status,
@@ -256,8 +256,8 @@ export async function sendOnce(
   }
 }
 
-/** Parses a response body as JSON. Never throws, because the parser's error message would quote the body. */
-function parseJson(text: string | undefined): Pick<HttpResponse, 'body' | 'isJson'> {
+/** Parses a body as JSON. Never throws, because the parser's error message would quote the body. */
+export function parseJsonBody(text: string | undefined): Pick<HttpResponse, 'body' | 'isJson'> {
   if (text === '') return { body: undefined, isJson: true };
   try {
     return { body: JSON.parse(text ?? '') as unknown, isJson: true };

@@ -12,10 +12,6 @@ const states: Readonly<Record<string, NewStatus['state']>> = { pending: 'pending
 
 const permission = 'Commit statuses: write';
 
-interface CommitStatus extends NewStatus {
-  readonly by: string;
-}
-
 /**
  * Implements `setStatus`, which does nothing if the bot has already set the same status. Git hosts keep every status
  * ever set on a commit, by anyone, so it compares only with the latest status of the same context.
@@ -25,28 +21,21 @@ export function createStatuses(
   { pageSize }: Dialect,
   isBot: (login: string, call: Call) => Promise<boolean>,
 ): Pick<GitHost, 'setStatus'> {
-  const newest = async (commit: CommitId, context: string, call: Call): Promise<CommitStatus | undefined> => {
+  const newest = async (commit: CommitId, context: string, call: Call): Promise<Status | undefined> => {
     const request: Request = {
       path: `/commits/${commit}/statuses`,
       activity: `reading the status of ${commit.slice(0, 8)}`,
       permission: 'Commit statuses: read',
     };
     const all = await listPages(host, Status, { request, size: pageSize }, call);
-    const found = all.filter((each) => each.context === context).toSorted((a, b) => b.id - a.id)[0];
-    if (found === undefined) return undefined;
-    return {
-      context,
-      state: states[found.state ?? found.status ?? ''] ?? 'failure',
-      description: found.description ?? '',
-      by: found.creator?.login ?? 'ghost',
-      ...(found.target_url == null || found.target_url === '' ? {} : { url: found.target_url }),
-    };
+    return all.filter((each) => each.context === context).toSorted((a, b) => b.id - a.id)[0];
   };
   return {
     async setStatus(commit, requested, call) {
       const status = { ...requested, description: truncateDescription(requested.description) };
       const current = await newest(commit, status.context, call);
-      if (current !== undefined && isSameStatus(current, status) && (await isBot(current.by, call))) return;
+      const author = current?.creator?.login ?? 'ghost';
+      if (current !== undefined && isSameStatus(current, status) && (await isBot(author, call))) return;
       const { context, state, description, url } = status;
       const body = { context, state, description, target_url: url };
       const activity = `setting ${context} on ${commit.slice(0, 8)}`;
@@ -64,6 +53,8 @@ function truncateDescription(text: string): string {
     : text;
 }
 
-function isSameStatus(current: CommitStatus, { state, description, url }: NewStatus): boolean {
-  return current.state === state && current.description === description && current.url === url;
+function isSameStatus(current: Status, { state, description, url }: NewStatus): boolean {
+  const currentState = states[current.state ?? current.status ?? ''] ?? 'failure';
+  const currentUrl = current.target_url || undefined;
+  return currentState === state && (current.description ?? '') === description && currentUrl === url;
 }

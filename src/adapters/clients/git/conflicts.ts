@@ -4,36 +4,33 @@ import { amendError, type ChatelaineError, isKnownError } from '../../../core/er
 import type { BranchName } from '../../../core/names/git.ts';
 import { CommitId } from '../../../core/names/names.ts';
 import { type Change, describeUnsignedCommits, ownBranchPrefix } from '../../../core/ports/git-host.ts';
-import { gitHostError } from './errors.ts';
+import { type GitErrorText, gitHostError } from './errors.ts';
 import { HostClient } from './request.ts';
 
 export function branchHasOtherCommits(host: HostClient, { branch }: Change, head: CommitId): ChatelaineError {
-  return conflict(
-    host,
-    `committing to ${branch}`,
-    `the branch ${branch} already contains other commits (${head.slice(0, 8)})`,
-    'Check that branch and its pull request. If they are no longer needed, delete the branch and try again.',
-  );
+  return branchError(host, `committing to ${branch}`, {
+    code: 'forge-conflict',
+    problem: `the branch ${branch} already contains other commits (${head.slice(0, 8)})`,
+    next: 'Check that branch and its pull request. If they are no longer needed, delete the branch and try again.',
+  });
 }
 
-function conflict(host: HostClient, activity: string, problem: string, next: string): ChatelaineError {
-  const info = host.describe({ path: '', activity });
-  return gitHostError(info, { code: 'forge-conflict', problem, next });
+function branchError(host: HostClient, activity: string, text: GitErrorText): ChatelaineError {
+  return gitHostError(host.describe({ path: '', activity }), text);
 }
 
 /** The branch changed between our check and our write. */
 export function branchMoved(host: HostClient, { branch }: Change): ChatelaineError {
-  return conflict(
-    host,
-    `committing to ${branch}`,
-    `someone else updated the branch ${branch} at the same time`,
-    'Try again to start from the latest commit.',
-  );
+  return branchError(host, `committing to ${branch}`, {
+    code: 'forge-conflict',
+    problem: `someone else updated the branch ${branch} at the same time`,
+    next: 'Try again to start from the latest commit.',
+  });
 }
 
 /** The host refused to delete the branch, and it still exists. */
 export function deletionBlocked(host: HostClient, branch: BranchName): ChatelaineError {
-  return gitHostError(host.describe({ path: '', activity: `deleting the branch ${branch}` }), {
+  return branchError(host, `deleting the branch ${branch}`, {
     code: 'forge-denied',
     problem: `the Git host refused to delete the branch ${branch}`,
     next: `Check the repository’s rulesets and branch protection. The bot must be allowed to delete \`${ownBranchPrefix}**\`.`,
@@ -42,7 +39,7 @@ export function deletionBlocked(host: HostClient, branch: BranchName): Chatelain
 
 /** The host refused to create or update the branch, although nobody else has changed it. */
 export function branchBlocked(host: HostClient, { branch }: Change): ChatelaineError {
-  return gitHostError(host.describe({ path: '', activity: `committing to ${branch}` }), {
+  return branchError(host, `committing to ${branch}`, {
     code: 'forge-denied',
     problem: `the Git host refused to create or update the branch ${branch}`,
     next: `Check the repository’s rulesets and branch protection. The bot must be allowed to create and update \`${ownBranchPrefix}**\`. Also check that there is no branch named \`${ownBranchPrefix.slice(0, -1)}\`.`,
@@ -64,21 +61,19 @@ export function withSignatureAdvice(blocked: ChatelaineError, base: BranchName):
 }
 
 export function nothingToCommit(host: HostClient, { branch, parent }: Change): ChatelaineError {
-  return conflict(
-    host,
-    `committing to ${branch}`,
-    `commit ${parent.slice(0, 8)} already contains this change`,
-    'No pull request is needed.',
-  );
+  return branchError(host, `committing to ${branch}`, {
+    code: 'forge-conflict',
+    problem: `commit ${parent.slice(0, 8)} already contains this change`,
+    next: 'No pull request is needed.',
+  });
 }
 
 export function nothingToPropose(host: HostClient, branch: BranchName, base: BranchName): ChatelaineError {
-  return conflict(
-    host,
-    `opening a pull request from ${branch}`,
-    `the branch ${base} already contains every commit on ${branch}`,
-    'No pull request is needed.',
-  );
+  return branchError(host, `opening a pull request from ${branch}`, {
+    code: 'forge-conflict',
+    problem: `the branch ${base} already contains every commit on ${branch}`,
+    next: 'No pull request is needed.',
+  });
 }
 
 /**
@@ -87,10 +82,9 @@ export function nothingToPropose(host: HostClient, branch: BranchName, base: Bra
  */
 export function assertOwnBranch(host: HostClient, branch: BranchName, base: BranchName): void {
   if (branch.startsWith(ownBranchPrefix) && branch !== base) return;
-  throw conflict(
-    host,
-    `changing the branch ${branch}`,
-    `the bot isn’t allowed to change the branch ${branch}`,
-    `Make the change yourself if you still need it. The bot only changes branches that start with ${ownBranchPrefix}, and never changes the base branch.`,
-  );
+  throw branchError(host, `changing the branch ${branch}`, {
+    code: 'forge-conflict',
+    problem: `the bot isn’t allowed to change the branch ${branch}`,
+    next: `Make the change yourself if you still need it. The bot only changes branches that start with ${ownBranchPrefix}, and never changes the base branch.`,
+  });
 }

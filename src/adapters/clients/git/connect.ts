@@ -65,7 +65,8 @@ export interface GitAdapter {
 export function connectGit(options: GitOptions): GitAdapter {
   const { base, label, ca, people, approval = 'second-person' } = options;
   const transport = options.transport ?? new Transport(ca, options.proxy);
-  const access = { api: apiAddress(options), transport };
+  const { repository, version, clock, deadlineMs } = options;
+  const access = { api: apiAddress(options), transport, repository, version, clock, deadlineMs };
   const connection = { github: connectGithub, gitea: connectGitea }[options.host](options, access);
   const gitHost = createGitHost(connection.host, connection.dialect, { base, label, api: access.api });
   return {
@@ -77,7 +78,7 @@ export function connectGit(options: GitOptions): GitAdapter {
   };
 }
 
-type ApiAccess = Pick<HostClientOptions, 'api' | 'transport'>;
+type ApiAccess = Omit<HostClientOptions, 'headers' | 'credential'>;
 
 /**
  * Derives the API's URL from the configured address. On github.com and GHE.com, the API has its own hostname. On
@@ -96,30 +97,22 @@ function connectGithub(options: GitOptions, access: ApiAccess): Connection {
   const headers = { accept: 'application/vnd.github+json', 'x-github-api-version': '2022-11-28' };
   const { auth, clock } = options;
   if (auth.kind === 'token') {
-    const host = createHost(options, access, { headers, credential: staticToken('Bearer', auth.read) });
+    const host = new HostClient({ ...access, headers, credential: staticToken('Bearer', auth.read) });
     return { host, dialect: githubDialect(host, tokenIdentity(host)) };
   }
   const app = { ...auth, clock };
-  const asApp = createHost(options, access, { headers, credential: appCredential(app) });
+  const asApp = new HostClient({ ...access, headers, credential: appCredential(app) });
   const credential = new InstallationToken({ ...app, asApp });
-  const host = createHost(options, access, { headers, credential });
+  const host = new HostClient({ ...access, headers, credential });
   return { host, dialect: githubDialect(host, credential.identity()) };
-}
-
-function createHost(
-  options: GitOptions,
-  access: ApiAccess,
-  more: Pick<HostClientOptions, 'headers' | 'credential' | 'permissionOf'>,
-): HostClient {
-  const { repository, version, clock, deadlineMs } = options;
-  return new HostClient({ ...access, ...more, repository, version, clock, deadlineMs });
 }
 
 function connectGitea(options: GitOptions, access: ApiAccess): Connection {
   const { auth } = options;
   // The configuration rejects app authentication for Gitea, so this is always a token.
   const read = auth.kind === 'token' ? auth.read : auth.privateKey;
-  const host = createHost(options, access, {
+  const host = new HostClient({
+    ...access,
     headers: { accept: 'application/json' },
     credential: staticToken('token', read),
     permissionOf: giteaScope,

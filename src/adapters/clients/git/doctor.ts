@@ -99,13 +99,13 @@ async function inspectBase({ gitHost }: GitDoctorOptions, call: Call): Promise<r
  */
 async function inspectPermissions(
   options: GitDoctorOptions,
-  { may, bot, archived, url }: RepositoryInfo,
+  info: RepositoryInfo,
   call: Call,
 ): Promise<readonly Finding[]> {
   const { host, dialect } = options;
-  const adminFindings = checkAdministration(may.administer, bot, options.approval);
+  const adminFindings = checkAdministration(options, info);
   // An archived repository rejects every write, so the probes would reveal nothing about the token.
-  if (archived) return adminFindings;
+  if (info.archived) return adminFindings;
   const refused = await Promise.all(
     Object.entries(dialect.probes).map(async ([permission, probe]) =>
       (await host.isForbidden(probe, call)) ? permission : undefined,
@@ -116,7 +116,7 @@ async function inspectPermissions(
     const permissions = gitPermissions[dialect.host].join(', ');
     return [
       findings.ok('the token can open pull requests', permissions),
-      ...(await inspectLabel(options, url, call)),
+      ...(await inspectLabel(options, info.url, call)),
       ...adminFindings,
     ];
   }
@@ -150,18 +150,17 @@ async function inspectLabel(
 }
 
 function checkAdministration(
-  administer: RepositoryInfo['may']['administer'],
-  bot: string,
-  approval: GitDoctorOptions['approval'],
+  { approval }: GitDoctorOptions,
+  { may, bot }: RepositoryInfo,
 ): readonly Finding[] {
-  if (administer === 'no') return [findings.ok('the bot is not a repository admin', bot)];
+  if (may.administer === 'no') return [findings.ok('the bot is not a repository admin', bot)];
   // If no second approver is required, accept an admin account whose token isn't known to have admin access. A sole
   // admin may have just one account, which necessarily administers the repository.
-  if (administer !== 'yes' && approval === 'anybody')
+  if (may.administer !== 'yes' && approval === 'anybody')
     return [findings.ok('the bot’s token has no admin access to the repository', bot)];
   const fix = 'Give the bot write access only. Admins can bypass branch protection.';
   const what = 'has admin access to the repository, which it doesn’t need';
-  return administer === 'yes'
+  return may.administer === 'yes'
     ? [findings.error(`the bot’s token ${what}`, bot, fix)]
     : [findings.warning(`the bot’s account ${what}`, `${bot} is a repository admin`, fix)];
 }
@@ -247,10 +246,7 @@ function checkRepository({ repository, archived, bot, url }: RepositoryInfo): re
   return [findings.ok('the repository is accessible', `${url}, as ${bot}`)];
 }
 
-function checkPeople(
-  { people, approval }: Pick<GitDoctorOptions, 'people' | 'approval'>,
-  bot: string,
-): readonly Finding[] {
+function checkPeople({ people, approval }: GitDoctorOptions, bot: string): readonly Finding[] {
   // If merging counts as approval, account ownership doesn't matter. A sole admin may share their only account with
   // the bot.
   if (approval === 'anybody') return [];

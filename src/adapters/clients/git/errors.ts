@@ -32,12 +32,12 @@ export function unexpectedResponseError(
   });
 }
 
-type ErrorText = Omit<ErrorDetails, 'activity' | 'state'> & { readonly state?: string };
+export type GitErrorText = Omit<ErrorDetails, 'activity' | 'state'> & { readonly state?: string };
 
 /** Creates a user-facing Git host error. Never pass it any part of a response body or a token. */
 export function gitHostError(
   { activity }: Pick<RequestInfo, 'activity'>,
-  { state = unchanged, ...text }: ErrorText,
+  { state = unchanged, ...text }: GitErrorText,
 ): ChatelaineError {
   return new ChatelaineError({ activity, state, ...text });
 }
@@ -54,14 +54,25 @@ export function archivedError(request: RequestInfo, repository: string): Chatela
 /** The error for a failure status that the caller doesn't handle itself. */
 export function responseError(request: RequestInfo, response: HttpResponse): ChatelaineError {
   const { status } = response;
-  const known: Readonly<Record<number, (request: RequestInfo) => ErrorText>> = {
-    401: unknownToken,
-    403: denied,
-    404: missing,
+  const known: Readonly<Record<number, GitErrorText>> = {
+    401: {
+      code: 'forge-denied',
+      problem: 'the bot’s Git token is invalid or has expired',
+      next: 'Replace the token configured in `git.auth`.',
+    },
+    403: {
+      code: 'forge-denied',
+      problem: `the bot’s token is missing a required permission (${request.permission})`,
+      next: runDoctor,
+    },
+    404: {
+      code: 'forge-missing',
+      problem: 'the requested resource doesn’t exist on the Git host, or the bot’s token can’t access it',
+      next: runDoctor,
+    },
   };
   const text =
-    known[status]?.(request) ??
-    (isServerError(response) ? serverError(request, status) : unexpectedStatus(status));
+    known[status] ?? (isServerError(response) ? serverError(request, status) : unexpectedStatus(status));
   return gitHostError(request, { ...text, status });
 }
 
@@ -101,33 +112,9 @@ export function rateLimitError(request: RequestInfo, status: number, retryAt: nu
   });
 }
 
-function unknownToken(): ErrorText {
-  return {
-    code: 'forge-denied',
-    problem: 'the bot’s Git token is invalid or has expired',
-    next: 'Replace the token configured in `git.auth`.',
-  };
-}
-
 const runDoctor = `Run ${commandExample('vault doctor')} to check the Git host, the token and the repository.`;
 
-function denied({ permission }: RequestInfo): ErrorText {
-  return {
-    code: 'forge-denied',
-    problem: `the bot’s token is missing a required permission (${permission})`,
-    next: runDoctor,
-  };
-}
-
-function missing(): ErrorText {
-  return {
-    code: 'forge-missing',
-    problem: 'the requested resource doesn’t exist on the Git host, or the bot’s token can’t access it',
-    next: runDoctor,
-  };
-}
-
-function serverError({ writes }: RequestInfo, status: number): ErrorText {
+function serverError({ writes }: RequestInfo, status: number): GitErrorText {
   return {
     code: 'forge-unreachable',
     problem: `the Git host or its proxy returned a server error (HTTP ${status})`,
@@ -136,7 +123,7 @@ function serverError({ writes }: RequestInfo, status: number): ErrorText {
   };
 }
 
-function unexpectedStatus(status: number): ErrorText {
+function unexpectedStatus(status: number): GitErrorText {
   const moved = status >= 300 && status < 400;
   return {
     code: 'forge-unexpected',

@@ -10,7 +10,7 @@ import { nothingToPropose } from './conflicts.ts';
 import type { Dialect } from './dialect.ts';
 import { gitHostError, responseError, unexpectedResponseError } from './errors.ts';
 import { waitForBranch } from './new-branch.ts';
-import { listPages, type PageSize } from './pagination.ts';
+import { listPages } from './pagination.ts';
 import type { HostClient, Request } from './request.ts';
 import { ChangedFile, Comment, Pull, Review as RawReview } from './schemas.ts';
 
@@ -184,8 +184,22 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
         await patchPull(number, { state: 'closed' }, `closing pull request ${number}`, call),
       );
     },
-    comment: (number, comment, call) =>
-      commentOnce(host, { number, size: dialect.pageSize, bot: context.bot, ...comment }, call),
+    /** Adds a comment unless the bot has already posted it. A hidden marker in the comment identifies it. */
+    async comment(number, { mark, text }, call) {
+      const hiddenMark = `<!-- chatelaine: ${mark.replace(/[^A-Za-z0-9-]/g, '')} -->`;
+      const activity = `commenting on pull request ${number}`;
+      const path = `/issues/${number}/comments`;
+      const request = readRequest(path, activity);
+      const self = await context.bot(call);
+      const all = await listPages(host, Comment, { request, size: dialect.pageSize }, call);
+      // Check the author too: someone could copy the marker to stop the bot from commenting.
+      const isOurs = all.some(
+        ({ body, user }) => user != null && isSameLogin(user.login, self) && body?.includes(hiddenMark),
+      );
+      if (isOurs) return;
+      const body = { body: `${text}\n\n${hiddenMark}` };
+      await host.send({ method: 'POST', path, body, activity, permission: writePullRequests }, call);
+    },
     async changedFiles(number, call) {
       const request: Request = {
         ...readRequest(`/pulls/${number}/files`, `listing the files of pull request ${number}`),
@@ -302,34 +316,6 @@ function openRequest(branch: BranchName, body: object): Request {
     activity: `opening a pull request from ${branch}`,
     permission: writePullRequests,
   };
-}
-
-export interface MarkedComment {
-  readonly number: number;
-  readonly mark: string;
-  readonly text: string;
-  readonly size: PageSize;
-  readonly bot: (call: Call) => Promise<string>;
-}
-
-/** Adds a comment unless the bot has already posted it. A hidden marker in the comment identifies it. */
-export async function commentOnce(
-  host: HostClient,
-  { number, mark, text, size, bot }: MarkedComment,
-  call: Call,
-): Promise<void> {
-  const hiddenMark = `<!-- chatelaine: ${mark.replace(/[^A-Za-z0-9-]/g, '')} -->`;
-  const activity = `commenting on pull request ${number}`;
-  const path = `/issues/${number}/comments`;
-  const request = readRequest(path, activity);
-  const [self, all] = [await bot(call), await listPages(host, Comment, { request, size }, call)];
-  // Check the author too: someone could copy the marker to stop the bot from commenting.
-  const isOurs = all.some(
-    ({ body, user }) => user != null && isSameLogin(user.login, self) && body?.includes(hiddenMark),
-  );
-  if (isOurs) return;
-  const body = { body: `${text}\n\n${hiddenMark}` };
-  await host.send({ method: 'POST', path, body, activity, permission: 'Pull requests: write' }, call);
 }
 
 const verdicts: Readonly<Record<string, Review['verdict']>> = {

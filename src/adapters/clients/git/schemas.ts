@@ -69,6 +69,8 @@ export const Status = z.object({
   creator: Account.nullish(),
 });
 
+export type Status = z.infer<typeof Status>;
+
 export const Pull = z.object({
   number: z.int(),
   html_url: z.string(),

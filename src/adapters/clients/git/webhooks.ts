@@ -7,6 +7,7 @@ import type { Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log.ts';
 import type { RepositoryName } from '../../../core/names/git.ts';
 import type { GitHostKind, WebhookReceiver } from '../../../core/ports/git-host.ts';
+import { parseJsonBody } from '../http.ts';
 
 export interface ReceiverOptions {
   readonly host: Delivery['host'];
@@ -59,7 +60,7 @@ export function createWebhookReceiver(options: ReceiverOptions): WebhookReceiver
       if (verdict.state === 'refused') logRefusal(verdict.why);
       if (verdict.state !== 'taken') return verdict.state;
       accepted.set(verdict.id, true);
-      const read = readBody(body);
+      const read = Body.safeParse(parseJsonBody(Buffer.from(body).toString('utf8')).body).data;
       log.debug(
         { kind: verdict.event, outcome: read === undefined ? 'unreadable' : 'taken' },
         'webhook accepted',
@@ -129,11 +130,3 @@ const Body = z.object({
   repository: z.object({ full_name: z.string() }).optional(),
   pull_request: z.object({ number: z.int() }).optional(),
 });
-
-function readBody(body: Uint8Array): z.infer<typeof Body> | undefined {
-  try {
-    return Body.parse(JSON.parse(Buffer.from(body).toString('utf8')));
-  } catch {
-    return undefined;
-  }
-}

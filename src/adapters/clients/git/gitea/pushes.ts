@@ -7,6 +7,7 @@ import { z } from 'zod';
 import type { Call } from '../../../../core/async/call.ts';
 import { CommitId } from '../../../../core/names/names.ts';
 import type { GitHost, Push } from '../../../../core/ports/git-host.ts';
+import { parseJsonBody } from '../../http.ts';
 import type { HostClient } from '../request.ts';
 import { Account, type Pull, Sha } from '../schemas.ts';
 
@@ -52,7 +53,8 @@ export async function readGiteaPushes(
   const pushes: Push[] = [];
   let commitsLeft = maxCommits;
   for (const { user, body } of entries.toSorted((a, b) => b.id - a.id)) {
-    const { is_force_push: isForced, commit_ids: commits = [] } = parseBody(body) ?? {};
+    const push = PushBody.safeParse(parseJsonBody(body ?? '').body).data;
+    const { is_force_push: isForced, commit_ids: commits = [] } = push ?? {};
     const after = commits.at(-1);
     commitsLeft -= commits.length;
     if (commitsLeft < 0) break;
@@ -60,12 +62,4 @@ export async function readGiteaPushes(
     pushes.unshift({ by: user?.login, before: isForced ? commits[0] : await headBefore(commits), after });
   }
   return pushes;
-}
-
-function parseBody(body: string | null | undefined): z.infer<typeof PushBody> | undefined {
-  try {
-    return PushBody.safeParse(JSON.parse(body ?? '')).data;
-  } catch {
-    return undefined;
-  }
 }

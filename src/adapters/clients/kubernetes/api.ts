@@ -66,11 +66,9 @@ export interface RestartAtChange extends Pick<Annotation, 'mark' | 'resourceVers
   readonly isDryRun?: boolean;
 }
 
-export interface ConditionsChange {
+export interface ConditionsChange extends Pick<Annotation, 'resourceVersion' | 'activity'> {
   readonly where: ResourceRef & { readonly kind: 'Certificate' };
   readonly conditions: readonly unknown[];
-  readonly resourceVersion: string;
-  readonly activity: string;
 }
 
 export type LeaseRef = ResourceRef & { readonly kind: 'Lease' };

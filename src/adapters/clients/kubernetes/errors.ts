@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { say, suggest, type Wording } from '../../../core/cards/message.ts';
-import { ChatelaineError, type ErrorCode } from '../../../core/errors.ts';
+import { ChatelaineError, type ErrorDetails } from '../../../core/errors.ts';
 import { quoteIfWord } from '../../../core/text.ts';
 import { type HttpResponse, type NoResponse, retryAfterMs } from '../http.ts';
 import { type ResourceKind, type ResourceRef, resources } from './resources.ts';
@@ -64,9 +64,7 @@ const WebhookMessage = z.object({ message: z.string() });
  * of the message is never shown, because it can quote the object. The candidate ends in a quotation mark, so that a
  * webhook can't pass for the bot's own policy.
  */
-function describeWebhook({
-  body,
-}: HttpResponse): (RefusalText & { readonly candidates: readonly string[] }) | undefined {
+function describeWebhook({ body }: HttpResponse): RefusalText | undefined {
   const message = WebhookMessage.safeParse(body).data?.message ?? '';
   const denier = /^admission webhook "([\w.-]{1,253})" denied the request/.exec(message)?.[1];
   const name =
@@ -119,21 +117,14 @@ function policyDenial({ body }: Pick<HttpResponse, 'body'>): Denial | undefined 
 }
 
 const Status = z.object({
-  details: z
-    .object({ causes: z.array(z.object({ message: z.string().catch('') })).catch([]) })
-    .catch({ causes: [] }),
+  details: z.object({ causes: z.array(z.object({ message: z.string().catch('') })) }),
 });
 
 function causesOf(body: unknown): readonly { readonly message: string }[] {
   return Status.safeParse(body).data?.details.causes ?? [];
 }
 
-interface RefusalText {
-  readonly code: ErrorCode;
-  readonly problem: string;
-  readonly next: Wording;
-  readonly state?: string;
-}
+type RefusalText = Omit<ErrorDetails, 'activity' | 'state'> & { readonly state?: string };
 
 const unknownState = 'The change may or may not have been applied, but it is safe to retry.';
 

@@ -176,12 +176,8 @@ export class SupervisedInformer<T> {
   #slim(object: unknown): SlimObject<T> | undefined {
     const meta = Meta.safeParse(object);
     if (!meta.success) return undefined;
-    const { name, namespace, resourceVersion } = meta.data.metadata;
-    const metadata = {
-      name,
-      namespace,
-      resourceVersion,
-    };
+    const { metadata } = meta.data;
+    const { name, namespace } = metadata;
     try {
       return { metadata, summary: this.#handler.read(object) };
     } catch (error) {

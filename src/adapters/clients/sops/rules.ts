@@ -212,23 +212,18 @@ function noRule(rules: SopsRules, path: string, texts: readonly string[]): Error
   });
 }
 
-interface KeyRule extends KeyGroup {
-  readonly key_groups?: KeyGroup[] | null | undefined;
-  readonly shamir_threshold?: number | null | undefined;
-}
-
 type Refuse = (problem: string) => never;
 
 /**
  * The age recipients of a rule, without duplicates. Calls `refuse` if the rule needs other kinds of keys, or
  * several keys at once.
  */
-export function readRecipients(rule: KeyRule, refuse: Refuse): readonly string[] {
+export function readRecipients(rule: CreationRule, refuse: Refuse): readonly string[] {
   const groups = rule.key_groups ?? [];
   if (groups.length > 1) {
     refuse(`the rule in .sops.yaml has ${groups.length} key groups, but Chatelaine supports only one`);
   }
-  const group = groups[0] ?? rule;
+  const group: KeyGroup = groups[0] ?? rule;
   if ((rule.shamir_threshold ?? 0) > 1)
     refuse('the shamir_threshold in .sops.yaml is higher than the number of key groups');
   const others = nonAgeKeyKinds(group);

@@ -175,6 +175,11 @@ export interface Command {
   run(context: CommandContext, args: unknown): Promise<CommandReply>;
 }
 
+export interface Invocation {
+  readonly command: Command;
+  readonly rawArgs: RawArguments;
+}
+
 export interface FormContent {
   /** Shown above the fields. */
   readonly notes: readonly Text[];
@@ -235,13 +240,7 @@ export function isReadOnly({ permission }: Pick<Command, 'permission'>): boolean
  * Whether a request for the command is journaled on receipt. From then on, no other bot pod runs a duplicate of the
  * request.
  */
-export function isJournaled({
-  command,
-  rawArgs,
-}: {
-  readonly command: Command;
-  readonly rawArgs: RawArguments;
-}): boolean {
+export function isJournaled({ command, rawArgs }: Invocation): boolean {
   return command.writes && command.runsOnce !== true && !isDryRun(rawArgs);
 }
 

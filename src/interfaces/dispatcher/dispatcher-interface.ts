@@ -9,7 +9,7 @@ import type { Actor } from '../../core/names/names.ts';
 import type { ReplyTarget, StoredRequest } from '../../core/ports/surface.ts';
 import type { Homes } from '../../workflows/review/home.ts';
 import type { RawArguments } from './arguments/raw.ts';
-import type { Command, FormContent } from './command.ts';
+import type { Command, FormContent, Invocation } from './command.ts';
 
 /**
  * The interface between the commands and the user interfaces ("surfaces"), such as Slack and the terminal. A surface
@@ -85,9 +85,7 @@ export type ParseResult =
       readonly dependsOnNames?: true;
     };
 
-export interface DispatchRequest {
-  readonly command: Command;
-  readonly rawArgs: RawArguments;
+export interface DispatchRequest extends Invocation {
   readonly actor: Actor;
   readonly replyTo: ReplyTarget;
   /**
@@ -102,10 +100,8 @@ export interface DispatchRequest {
   readonly onRead?: Call['onRead'];
 }
 
-export interface ChoicesRequest {
-  readonly command: Command;
+export interface ChoicesRequest extends Invocation {
   readonly field: string;
-  readonly rawArgs: RawArguments;
   readonly typed: string;
   readonly actor: Actor;
   readonly limit: number;

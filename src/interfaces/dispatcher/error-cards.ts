@@ -14,11 +14,9 @@ import { similarKey } from '../../keys/selection/select.ts';
 import type { RawArguments } from './arguments/raw.ts';
 import { regenerateButton } from './arguments/regenerate.ts';
 import { mayHoldValue } from './arguments/typed-values.ts';
-import { type Command, isReadOnly } from './command.ts';
+import { type Command, type Invocation, isReadOnly } from './command.ts';
 import type { DispatchRequest } from './dispatcher-interface.ts';
 import { typedCommand } from './help.ts';
-
-type FailedRequest = Pick<DispatchRequest, 'command' | 'rawArgs'>;
 
 /** Button labels for the commands that errors suggest. */
 const buttonLabels: Readonly<Record<string, string>> = {
@@ -55,11 +53,7 @@ export function errorButtons(
   return actions.length === 0 ? undefined : actions;
 }
 
-export function mayRunSomewhere(
-  { fleet }: Pick<View, 'fleet'>,
-  actor: Actor,
-  { permission }: Command,
-): boolean {
+export function mayRunSomewhere({ fleet }: View, actor: Actor, { permission }: Command): boolean {
   return mountViews(fleet).some(({ permissions }) => permissions.allows(actor, permission, {}));
 }
 
@@ -72,7 +66,7 @@ function suggestionButton(command: BotCommand, { code }: ChatelaineError): reado
 }
 
 /** Builds an error card whose title says which request failed. */
-export function refusedCard(request: FailedRequest, error: ChatelaineError, requestId: string): Card {
+export function refusedCard(request: Invocation, error: ChatelaineError, requestId: string): Card {
   const { command, rawArgs } = request;
   const target = String(rawArgs['target'] ?? '');
   const notDone = command.notDone(
@@ -90,7 +84,7 @@ export function refusedCard(request: FailedRequest, error: ChatelaineError, requ
 const maxChoices = 5;
 
 /** Asks which secret an ambiguous name means. Undefined unless each of them can have a button. */
-export function secretChoiceCard(request: FailedRequest, error: ChatelaineError): Card | undefined {
+export function secretChoiceCard(request: Invocation, error: ChatelaineError): Card | undefined {
   const actions = candidateButtons(request, error);
   if (actions === undefined || actions.length !== error.candidates?.length) return undefined;
   return {
@@ -106,7 +100,7 @@ export function secretChoiceCard(request: FailedRequest, error: ChatelaineError)
 }
 
 /** Returns a button for each secret or key that the user may have meant. */
-function candidateButtons(request: FailedRequest, error: ChatelaineError): Card['actions'] {
+function candidateButtons(request: Invocation, error: ChatelaineError): Card['actions'] {
   const { command, rawArgs } = request;
   const { candidates = [], argument, namedPath } = error;
   if (candidates.length === 0) return undefined;
@@ -140,7 +134,7 @@ function candidateButtons(request: FailedRequest, error: ChatelaineError): Card[
 const maxKeyButtons = 10;
 
 /** Lets a user who named no key choose one, or returns a button that corrects a typo. */
-function keyButtons({ command, rawArgs }: FailedRequest, error: ChatelaineError): Card['actions'] {
+function keyButtons({ command, rawArgs }: Invocation, error: ChatelaineError): Card['actions'] {
   const { candidates = [] } = error;
   const isAboutKeys = error.code === 'no-such-property' || error.argument === 'properties';
   if (!isAboutKeys || !command.positional.includes('properties')) return undefined;

@@ -2,6 +2,7 @@
 
 import { locate, noFocus } from '../../core/names/locate.ts';
 import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
+import { uniqueBy } from '../../core/unique-by.ts';
 
 /**
  * Finds the secret that a text names, preferring `namespace/name` to a bare name. Returns undefined unless exactly
@@ -10,14 +11,8 @@ import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
 export function findNamedSecret(text: string, secrets: readonly ObjectName[]): string | undefined {
   // Drop the cluster prefixes, so that a name that exists in several clusters is one match. The command that uses the
   // name later decides which clusters it means.
-  const all = [
-    ...new Map(
-      secrets.map(({ namespace, name }) => {
-        const plain = { namespace: locate(noFocus, { namespace }).namespace, name };
-        return [formatObjectName(plain), plain];
-      }),
-    ).values(),
-  ];
+  const plain = secrets.map((each) => ({ namespace: locate(noFocus, each).namespace, name: each.name }));
+  const all = uniqueBy(plain, formatObjectName);
   const inFull = all.filter((each) => hasName(text, formatObjectName(each)));
   const named = inFull.length > 0 ? inFull : all.filter(({ name }) => hasName(text, name));
   const [only] = named;

@@ -157,13 +157,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
       await identity.load(shutdown.signal);
       const slackContext = contextFor(dispatcher);
       started.resolve(slackContext);
-      listen(receiver.app, {
-        slackContext,
-        log,
-        commands: options.commands,
-        unacknowledged,
-        work,
-      });
+      listen(receiver.app, { slackContext, commands: options.commands, unacknowledged, work });
       await receiver.start();
     },
     async answer(request) {

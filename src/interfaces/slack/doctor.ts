@@ -10,7 +10,7 @@ import {
   listSome,
 } from '../../core/ports/doctor.ts';
 import { createSlackCall, eventScopes, type Fetch, methodScopes, type SlackCall } from './api/client.ts';
-import { type SlackError, toSlackError } from './api/errors.ts';
+import { SlackError, toSlackError } from './api/errors.ts';
 import { isUnknownPerson } from './membership-check.ts';
 import { createBoltLogger } from './receive/bolt-logger.ts';
 
@@ -83,7 +83,7 @@ const AuthTest = z.object({
 
 async function inspectBotToken(call: SlackCall): Promise<readonly Finding[]> {
   const answer = await call('auth.test', {}).catch(toSlackError);
-  if (isSlackError(answer))
+  if (answer instanceof SlackError)
     return [tokenFinding('bot token', answer, `Copy the token again from “OAuth & Permissions” ${appPage}.`)];
   const identity = AuthTest.parse(answer);
   const who = `auth.test: ${identity.user} in ${identity.team}`;
@@ -97,10 +97,6 @@ async function inspectBotToken(call: SlackCall): Promise<readonly Finding[]> {
     ];
   }
   return [findings.ok('the bot token is valid', who), ...checkScopes(identity.response_metadata.scopes)];
-}
-
-function isSlackError(answer: unknown): answer is SlackError {
-  return answer instanceof Error;
 }
 
 function tokenFinding(which: string, error: SlackError, fix: string): Finding {
@@ -170,7 +166,7 @@ async function inspectAppToken(
     return [findings.unknown('whether the app token is valid', 'the app token couldn’t be read')];
   const call = callAs(appToken);
   const answer = await call('apps.connections.open', {}).catch(toSlackError);
-  if (isSlackError(answer)) return [tokenFinding('app token', answer, fix)];
+  if (answer instanceof SlackError) return [tokenFinding('app token', answer, fix)];
   return [findings.ok('the app token can open Socket Mode connections', 'apps.connections.open succeeded')];
 }
 
@@ -189,9 +185,9 @@ async function inspectPeople(
   const unanswered: string[] = [];
   for (const [id, where] of checked) {
     const answer = await call('users.info', { user: id }).catch(toSlackError);
-    const why = isSlackError(answer) ? unknownReason(answer) : ineligibleReason(answer);
+    const why = answer instanceof SlackError ? unknownReason(answer) : ineligibleReason(answer);
     if (why !== undefined) unserved.push(`${id} in ${where} ${why}`);
-    else if (isSlackError(answer)) unanswered.push(`${id}: ${answer.code}`);
+    else if (answer instanceof SlackError) unanswered.push(`${id}: ${answer.code}`);
   }
   const gaps = [...beyondLimit('Slack', 'configured users', people.size, maxPeople)];
   if (unanswered.length > 0)

@@ -5,12 +5,10 @@
 
 import type { Action, Card } from '../../core/cards/card.ts';
 import type { Clock } from '../../core/clock.ts';
-import type { DispatchRequest } from '../dispatcher/dispatcher-interface.ts';
+import type { Invocation } from '../dispatcher/command.ts';
 import { typedCommand } from '../dispatcher/help.ts';
 import type { Interaction, SlackContext } from './context.ts';
 import { leaveToOtherPod, replyPrivately } from './messages/reply.ts';
-
-type LateRequest = Pick<DispatchRequest, 'command' | 'rawArgs'>;
 
 const maxAgeMs = 60_000;
 
@@ -30,14 +28,14 @@ export function sentAtIfLate(clock: Clock, ts: string): string | undefined {
 export async function offerToRun(
   context: SlackContext,
   interaction: Interaction,
-  request: LateRequest,
+  request: Invocation,
   sentAt: string,
 ): Promise<void> {
   if (await leaveToOtherPod(context, interaction)) await interaction.acknowledger.acknowledge();
   else await replyPrivately(context, interaction, lateCard(request, sentAt));
 }
 
-function lateCard(request: LateRequest, sentAt: string): Card {
+function lateCard(request: Invocation, sentAt: string): Card {
   const action = runAction(request);
   return {
     state: 'warning',
@@ -62,7 +60,7 @@ function lateCard(request: LateRequest, sentAt: string): Card {
  * instead. The other words may include a secret value that the user typed by mistake, which can't be told from a key
  * name.
  */
-function runAction({ command, rawArgs }: LateRequest): Action {
+function runAction({ command, rawArgs }: Invocation): Action {
   if (command.name !== 'secret set') return { label: 'Run now', command: typedCommand(command, rawArgs) };
   const { target = [], dryRun = [] } = rawArgs;
   return {

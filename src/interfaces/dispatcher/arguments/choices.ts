@@ -6,14 +6,13 @@ import type { View } from '../../../engine/operation.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
 import type { Choice, ChoicesRequest } from '../dispatcher-interface.ts';
 import { secretsEverywhere, viewOfTarget } from '../routing/fleet-secrets.ts';
-import { type FormField, fieldsOf } from './fields.ts';
+import { fieldsOf } from './fields.ts';
 import { refusalForPastedKeys } from './raw.ts';
 
 /** Suggests secrets from the cache, and keys from the cache and Vault. */
 export async function findChoices(request: ChoicesRequest, home: View): Promise<readonly Choice[]> {
   if (refusalForPastedKeys({ ...request.rawArgs, typed: request.typed }) !== undefined) return [];
-  const field = fieldsOf(request.command).find((each) => each.key === request.field);
-  const all = await optionsFor(field, request, home);
+  const all = await optionsFor(request, home);
   const typed = request.typed.toLowerCase();
   return all
     .filter((option) => option.toLowerCase().includes(typed))
@@ -22,11 +21,8 @@ export async function findChoices(request: ChoicesRequest, home: View): Promise<
     .map((option) => ({ value: option, label: option }));
 }
 
-async function optionsFor(
-  field: FormField | undefined,
-  request: ChoicesRequest,
-  home: View,
-): Promise<readonly string[]> {
+async function optionsFor(request: ChoicesRequest, home: View): Promise<readonly string[]> {
+  const field = fieldsOf(request.command).find((each) => each.key === request.field);
   if (field?.kind === 'target') return targets(request, secretsEverywhere(home, request.actor));
   if (field?.kind === 'property') return keys(request, home);
   return field?.choices ?? [];

@@ -86,7 +86,7 @@ class WordParser {
       if (at >= 0) this.errors.push(`--${name} doesn’t take a value`);
       else this.#set(field, plain !== undefined);
     } else {
-      this.#flagWithValue(field, name, { inline, remaining });
+      this.#flagWithValue(field, name, inline, remaining);
     }
   }
 
@@ -112,11 +112,7 @@ class WordParser {
     else this.cluster = value;
   }
 
-  #flagWithValue(
-    field: FormField,
-    name: string,
-    { inline, remaining }: { readonly inline: string | undefined; readonly remaining: string[] },
-  ): void {
+  #flagWithValue(field: FormField, name: string, inline: string | undefined, remaining: string[]): void {
     const value = inline ?? (this.#startsWithLimitingFlag(remaining) ? undefined : remaining.shift());
     if (value === undefined) this.errors.push(`--${name} needs a value`);
     else if (field.isFreeText) this.#set(field, this.#freeText(value, remaining));

@@ -57,6 +57,8 @@ export interface ParseOptions extends Omit<Requester, 'actor'> {
   readonly commandNames?: CommandNames;
 }
 
+type ParseRequest = ParseOptions & Requester;
+
 /** Returns a command with its arguments, or else a help card or a refusal. Makes no network request. */
 export function parseCommand(
   options: ParseOptions,
@@ -67,8 +69,8 @@ export function parseCommand(
   const refusal = pastedKeyRefusal(words.join(' '));
   if (refusal !== undefined) return { kind: 'answer', card: refusal };
   const command = commandNamed(options.commands, words);
-  if (command !== undefined) return readArguments(options, command, words, { actor, isQuoted });
   const requester = { ...options, actor };
+  if (command !== undefined) return readArguments(requester, command, words, isQuoted);
   if (hasValueAmong(requester, words)) return { kind: 'answer', card: typedValueCard(requester) };
   const [first = 'help', ...rest] = words;
   if (isHelp(first)) return readOverallHelp(options, rest);
@@ -172,10 +174,10 @@ export function commandNamed(
 }
 
 function readArguments(
-  options: ParseOptions,
+  requester: ParseRequest,
   command: Command,
   words: readonly string[],
-  { actor, isQuoted }: { readonly actor: Actor; readonly isQuoted: IsQuoted | undefined },
+  isQuoted: IsQuoted | undefined,
 ): ParseResult {
   const offset = command.name.split(' ').length;
   const argumentWords = words.slice(offset);
@@ -187,7 +189,6 @@ function readArguments(
   } = parseWords(command, argumentWords, isQuoted && ((index) => isQuoted(offset + index)));
   const refusal = refusalForPastedKeys(typed);
   if (refusal !== undefined) return { kind: 'answer', card: refusal };
-  const requester: Requester = { ...options, actor };
   const rawArgs = omitValuesFromProse(requester, typed);
   if (
     hasTypedValue(requester, command, rawArgs) ||
@@ -198,12 +199,10 @@ function readArguments(
     (errors.length > 0 && hasValueAmong(requester, argumentWords, command))
   )
     return { kind: 'answer', card: typedValueCard(requester, command, rawArgs), dependsOnNames: true };
-  const full = applyClusterFlag(command, withImplied(options, command, rawArgs, actor), cluster);
+  const full = applyClusterFlag(command, withImplied(requester, command, rawArgs), cluster);
   const allErrors = [...errors, ...full.errors, ...problemsOf(command, full.rawArgs)];
   if (allErrors.length > 0) return { kind: 'answer', card: usageCard(command, allErrors) };
-  return (
-    askForKeys(requester, command, full.rawArgs) ?? completeArguments(options, command, full.rawArgs, actor)
-  );
+  return askForKeys(requester, command, full.rawArgs) ?? completeArguments(requester, command, full.rawArgs);
 }
 
 /**
@@ -230,10 +229,9 @@ function asksForHelp(words: readonly string[]): boolean {
 }
 
 function withImplied(
-  { findSecret }: ParseOptions,
+  { findSecret, actor }: ParseRequest,
   command: Command,
   rawArgs: RawArguments,
-  actor: Actor,
 ): RawArguments {
   const target = typedName(1).safeParse(rawArgs['target']).data;
   const findTarget = (permission?: Permission): FoundTarget | undefined =>
@@ -275,23 +273,18 @@ export function resolveArguments(
 ): ParseResult {
   const refusal = refusalForPastedKeys(typed);
   if (refusal !== undefined) return { kind: 'answer', card: refusal };
-  const requester: Requester = { ...options, actor };
+  const requester: ParseRequest = { ...options, actor };
   const rawArgs = omitValuesFromProse(requester, typed);
   if (hasTypedValue(requester, command, rawArgs))
     return { kind: 'answer', card: typedValueCard(requester, command, rawArgs) };
-  return completeArguments(options, command, withImplied(options, command, rawArgs, actor), actor);
+  return completeArguments(requester, command, withImplied(requester, command, rawArgs));
 }
 
 /**
  * Checks arguments against the schema, and a target against what the actor can see. Asks for what is missing,
  * ambiguous or wrong.
  */
-function completeArguments(
-  options: ParseOptions,
-  typed: Command,
-  rawArgs: RawArguments,
-  actor: Actor,
-): ParseResult {
+function completeArguments(requester: ParseRequest, typed: Command, rawArgs: RawArguments): ParseResult {
   const command = typed.variantFor?.(rawArgs) ?? typed;
   const { args, problems, missing } = checkArguments(command, rawArgs, fieldLabel);
   if (Object.keys(problems).length > 0) {
@@ -309,7 +302,7 @@ function completeArguments(
       card: usageCard(command, errors),
     };
   }
-  return lookUpTarget(options, command, { ...rawArgs, ...tidiedTarget(args) }, actor);
+  return lookUpTarget(requester, command, { ...rawArgs, ...tidiedTarget(args) });
 }
 
 /** Names a field by its label, because a form doesn't show flags. */
@@ -324,18 +317,13 @@ function tidiedTarget(args: unknown): RawArguments {
 }
 
 /** Replaces the target with the secret's full name, or asks the user to choose if the name is ambiguous. */
-function lookUpTarget(
-  options: ParseOptions,
-  command: Command,
-  rawArgs: RawArguments,
-  actor: Actor,
-): ParseResult {
+function lookUpTarget(requester: ParseRequest, command: Command, rawArgs: RawArguments): ParseResult {
   const field = fieldsOf(command).find((each) => each.kind === 'target');
   const target = field === undefined ? undefined : rawArgs[field.key];
-  if (field === undefined || typeof target !== 'string' || options.isRouted === true)
+  if (field === undefined || typeof target !== 'string' || requester.isRouted === true)
     return { kind: 'ready', command, rawArgs };
   try {
-    const { name, namedPath, where } = options.secretsFor(actor).find(target, 'read');
+    const { name, namedPath, where } = requester.secretsFor(requester.actor).find(target, 'read');
     // If the user typed one of the secret's several paths, keep what they typed. The secret's name wouldn't say which
     // path they meant. A question about its only path is about every reader of that path.
     if (namedPath !== undefined || (!command.writes && target === lowerCase(where)))

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { Action } from '../../../core/cards/card.ts';
 import type { ChatelaineError } from '../../../core/errors.ts';
-import type { DispatchRequest } from '../dispatcher-interface.ts';
+import type { Invocation } from '../command.ts';
 import { typedCommand } from '../help.ts';
 
 export function regenerateArgument(): z.ZodOptional<z.ZodBoolean> {
@@ -16,7 +16,7 @@ export function regenerateArgument(): z.ZodOptional<z.ZodBoolean> {
 
 /** Returns a button that reruns the command with `--regenerate`, if the error says that this flag is needed. */
 export function regenerateButton(
-  { command, rawArgs }: Pick<DispatchRequest, 'command' | 'rawArgs'>,
+  { command, rawArgs }: Invocation,
   error: ChatelaineError,
 ): readonly Action[] {
   if (error.code !== 'would-regenerate' || error.argument !== 'regenerate') return [];

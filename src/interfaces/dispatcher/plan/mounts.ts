@@ -11,8 +11,7 @@ import { updateHistory } from '../../../keys/metadata/update.ts';
 import { frozenError } from '../../../workflows/freeze/frozen-error.ts';
 import { findBlockingFreeze } from '../../../workflows/freeze/state.ts';
 import { touchedInClusters } from '../../../workflows/freeze/touched-clusters.ts';
-import type { CommandContext } from '../command.ts';
-import type { DispatchRequest } from '../dispatcher-interface.ts';
+import type { CommandContext, Invocation } from '../command.ts';
 import { typedCommand } from '../help.ts';
 import { planId, questionsIn } from './summary.ts';
 
@@ -55,7 +54,7 @@ export function divideQuestions(
 /** Returns the buttons that save an answer and repeat the request, or none if the requester can't answer. */
 export function answerActions(
   context: CommandContext,
-  { command, rawArgs }: Pick<DispatchRequest, 'command' | 'rawArgs'>,
+  { command, rawArgs }: Invocation,
   steps: readonly PlanStep[],
 ): readonly Action[] {
   const questions = questionsIn(steps);

@@ -3,7 +3,6 @@
  * that read that mount.
  */
 
-import type { Actor } from '../../../core/names/names.ts';
 import {
   defaultView,
   isFleetOfOne,
@@ -91,11 +90,7 @@ async function findRoute(base: BaseContext, command: Command, args: unknown): Pr
   return (await routeCertificate(base, route.unknownTarget)) ?? route;
 }
 
-function routeOf(
-  { fleet, actor }: Pick<CommandContext, 'fleet'> & { readonly actor: Actor },
-  command: Command,
-  args: unknown,
-): Route {
+function routeOf({ fleet, actor }: BaseContext, command: Command, args: unknown): Route {
   const chosen = command.viewFor?.(fleet, args, actor);
   if (chosen !== undefined) {
     // The command may still move to another mount of its cluster, so its Vault is known only if they are all in one.

@@ -31,11 +31,7 @@ export async function answerAction(
   payload: BlockActions,
   acknowledger: Acknowledger,
 ): Promise<void> {
-  const deliveryId = createDeliveryId({
-    trigger: payload.trigger_id,
-    team: payload.user.team_id ?? '',
-    user: payload.user.id,
-  });
+  const deliveryId = createDeliveryId(payload.trigger_id, payload.user.id, payload.user.team_id);
   const [action] = payload.actions;
   if (action === undefined || !(await isFirstDelivery(context, deliveryId, acknowledger))) return;
   if (payload.view !== undefined && action.action_id.startsWith(fieldPrefix)) {

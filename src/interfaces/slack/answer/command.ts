@@ -22,7 +22,7 @@ export async function answerCommand(
   acknowledger: Acknowledger,
 ): Promise<void> {
   const { user_id: user, team_id: team } = slash;
-  const deliveryId = createDeliveryId({ trigger: slash.trigger_id, team, user });
+  const deliveryId = createDeliveryId(slash.trigger_id, user, team);
   if (!(await isFirstDelivery(context, deliveryId, acknowledger))) return;
   const interaction: Interaction = {
     claimedUser: { user, team },

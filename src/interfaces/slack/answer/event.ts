@@ -35,7 +35,7 @@ async function answerMessage(
 ): Promise<void> {
   const { user, ts } = posted;
   // The ID is the same in every bot pod, and for every redelivery.
-  const deliveryId = createDeliveryId({ trigger: `${posted.channel} ${ts}`, team: '', user });
+  const deliveryId = createDeliveryId(`${posted.channel} ${ts}`, user);
   if (!(await isFirstDelivery(context, deliveryId, acknowledger))) return;
   const isDirect = posted.type === 'message';
   const interaction: Interaction = {

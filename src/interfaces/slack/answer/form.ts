@@ -34,7 +34,7 @@ export async function answerSubmission(
   const receivedAt = context.clock.monotonic();
   const claimedUser = { user: user.id, team: user.team_id };
   const triggerId = submission.trigger_id ?? `${form.id} ${form.hash ?? ''}`;
-  const deliveryId = createDeliveryId({ trigger: triggerId, team: user.team_id ?? '', user: user.id });
+  const deliveryId = createDeliveryId(triggerId, user.id, user.team_id);
   const read = await readSubmission(context, submission, deliveryId);
   const { parsed, actor } = read;
   if (parsed.kind !== 'ready') {
@@ -80,12 +80,8 @@ async function readSubmission(
     const claimedUser = { user: submission.user.id, team: submission.user.team_id };
     const actor = await waitAtMost(context.clock, memberCheckTimeoutMs, context.members.check(claimedUser));
     if (actor === undefined) throw unconfirmedError('your identity in time');
-    return {
-      parsed: context.dispatcher.parseFields(found.command, found.rawArgs, actor),
-      actor,
-      channel: found.channel,
-      thread: found.thread,
-    };
+    const { command, rawArgs, ...place } = found;
+    return { parsed: context.dispatcher.parseFields(command, rawArgs, actor), actor, ...place };
   } catch (error) {
     const knownError = isKnownError(error) ? error : internalError('reading the form');
     return { parsed: { kind: 'answer', card: errorCard(knownError, requestIdOf(deliveryId)) } };

@@ -15,7 +15,7 @@ export async function answerShortcut(
   acknowledger: Acknowledger,
 ): Promise<void> {
   const { user, trigger_id: trigger, message } = shortcut;
-  const deliveryId = createDeliveryId({ trigger, team: user.team_id ?? '', user: user.id });
+  const deliveryId = createDeliveryId(trigger, user.id, user.team_id);
   if (!(await isFirstDelivery(context, deliveryId, acknowledger))) return;
   // Nothing is lost if this bot pod dies: no form opens, and the user tries again.
   await acknowledger.acknowledge();

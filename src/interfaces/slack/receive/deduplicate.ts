@@ -36,12 +36,8 @@ export function createSeenRequests(clock: Clock): SeenRequests {
  * Creates an ID that is the same for every delivery of one action, in every bot pod. The ID is stored in journals, so
  * it is a hash of Slack's trigger ID: anyone who had the trigger ID itself could open a modal.
  */
-export function createDeliveryId(action: {
-  readonly trigger: string;
-  readonly team: string;
-  readonly user: string;
-}): string {
+export function createDeliveryId(trigger: string, user: string, team = ''): string {
   return createHash('sha256')
-    .update(JSON.stringify([action.trigger, action.team, action.user]))
+    .update(JSON.stringify([trigger, team, user]))
     .digest('hex');
 }

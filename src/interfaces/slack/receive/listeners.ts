@@ -5,7 +5,6 @@ import type { z } from 'zod';
 import { waitAtMost } from '../../../core/async/promises.ts';
 import type { Card } from '../../../core/cards/card.ts';
 import { describeUnknown } from '../../../core/errors.ts';
-import type { Log } from '../../../core/log.ts';
 import { answerAction } from '../answer/button.ts';
 import { answerCommand } from '../answer/command.ts';
 import { answerEvent } from '../answer/event.ts';
@@ -28,7 +27,6 @@ import { type Acknowledgement, Acknowledger, ephemeralResponse, replaceForm } fr
 
 export interface ListenOptions {
   readonly slackContext: SlackContext;
-  readonly log: Log;
   /** Maps a slash command to its command group. */
   readonly commands: Readonly<Record<string, string>>;
   /** Requests that are not acknowledged yet. */
@@ -63,8 +61,8 @@ const acknowledgeWithinMs = 2_300;
 
 /** Registers the listeners. Each request is acknowledged once it is stored, or refused in time. */
 export function listen(app: App, options: ListenOptions): void {
-  const { slackContext, log } = options;
-  const { clock } = slackContext;
+  const { slackContext } = options;
+  const { clock, log } = slackContext;
 
   /**
    * Wraps a handler as a Bolt listener that validates the payload and acknowledges it in time. The listener never

@@ -124,7 +124,7 @@ ${problem === undefined ? html`` : html`<p class="problem" id="problem-${at}">${
 /** Renders the result of the write itself. Later progress appears in the Slack message. */
 export function renderOutcome({ state, title, lines }: ValueOutcome): string {
   const mark = { written: '✓', refused: '✗', unknown: '▲' }[state];
-  return renderMessage({ title: `${mark} ${title}`, lines, kind: state });
+  return renderMessage(`${mark} ${title}`, lines, state);
 }
 
 const askAgain = 'To get a new link, run the command again.';
@@ -210,16 +210,12 @@ export const pageTexts = {
 } as const;
 
 /** Renders a page that has only a message. */
-export function renderMessage(message: {
-  readonly title: string;
-  readonly lines: readonly string[];
-  readonly kind: string;
-}): string {
+export function renderMessage(title: string, lines: readonly string[], kind: string): string {
   return renderDocument(
-    message.title,
+    title,
     html`<p class="who">Chatelaine</p>
-<div class="box ${message.kind}" role="alert" tabindex="-1" data-focus><h1>${message.title}</h1>
-${message.lines.map(
+<div class="box ${kind}" role="alert" tabindex="-1" data-focus><h1>${title}</h1>
+${lines.map(
   (line) => html`<p>${line}</p>
 `,
 )}</div>`,

@@ -84,7 +84,7 @@ export const valueRequests: RecordKind<StoredRequest> = {
 export function createRequestStore(options: RequestStoreOptions): RequestStore {
   const { records, clock, randomBytes, publicUrl } = options;
   const requests = records.of(valueRequests);
-  const names = createKnownNames({ list: (call) => records.list(valueRequests, call), clock });
+  const names = createKnownNames(options);
 
   async function load(token: string, call: Call): Promise<StoredRecord<StoredRequest> | undefined> {
     if (!/^[A-Za-z0-9_-]{43}$/.test(token)) return undefined;
@@ -142,11 +142,7 @@ const minRefreshIntervalMs = 1_000;
  * would delay users with valid tokens. Unknown names therefore share one listing, at most once a second, and known
  * names need none.
  */
-export function createKnownNames(options: {
-  readonly list: (call: Call) => Promise<readonly { readonly name: string }[]>;
-  readonly clock: Clock;
-}): KnownNames {
-  const { list, clock } = options;
+export function createKnownNames({ records, clock }: RequestStoreOptions): KnownNames {
   let known = new Set<string>();
   let refreshedAt = Number.NEGATIVE_INFINITY;
   let refreshing: Promise<void> | undefined;
@@ -154,7 +150,7 @@ export function createKnownNames(options: {
   async function load(call: Call): Promise<void> {
     await clock.sleep(Math.max(0, refreshedAt + minRefreshIntervalMs - clock.monotonic()), call.signal);
     refreshedAt = clock.monotonic();
-    known = new Set((await list(call)).map(({ name }) => name));
+    known = new Set((await records.list(valueRequests, call)).map(({ name }) => name));
   }
 
   return {

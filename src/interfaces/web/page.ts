@@ -55,12 +55,12 @@ const requestTimeoutMs = 30_000;
  */
 export async function servePage({ port, ...options }: ServeOptions): Promise<ServedPage> {
   const stop = new AbortController();
-  const handle = createPage({ ...options, signal: stop.signal });
+  const page = new Page({ ...options, signal: stop.signal });
   const headers = pageHeaders(options.publicUrl);
   const server = createServer(
     { maxHeaderSize: 16 * 1024, connectionsCheckingInterval: 1_000, requestTimeout: requestTimeoutMs },
     (request, response) => {
-      void handle(request).then((reply) => send(request, response, { ...reply, headers }));
+      void page.handle(request).then((reply) => send(request, response, { ...reply, headers }));
     },
   );
   server.headersTimeout = 10_000;
@@ -73,9 +73,6 @@ export async function servePage({ port, ...options }: ServeOptions): Promise<Ser
   };
 }
 
-/** Returns the reply to one HTTP request. Never rejects. */
-export type PageHandler = (request: IncomingMessage) => Promise<Reply>;
-
 export interface Reply {
   readonly status: number;
   readonly body: string;
@@ -84,21 +81,9 @@ export interface Reply {
 }
 
 /**
- * Creates the page's request handler. Opening the page changes nothing, so link previews are harmless. The link is
+ * Answers the page's requests. Opening the page changes nothing, so link previews are harmless. The link is
  * used up only when the form is submitted with valid values.
  */
-export function createPage(options: PageOptions): PageHandler {
-  const page = new Page(options);
-  return async (request) => {
-    try {
-      return await page.handle(request);
-    } catch (error) {
-      options.log.error({ reason: describeUnknown(error) }, 'the one-time page failed');
-      return page.textPage(500, 'failed');
-    }
-  };
-}
-
 class Page {
   readonly #options: PageOptions;
   readonly #bodies = new BodyReader();
@@ -108,7 +93,15 @@ class Page {
     this.#options = options;
   }
 
-  async handle(request: IncomingMessage): Promise<Reply> {
+  /** Never rejects. */
+  handle(request: IncomingMessage): Promise<Reply> {
+    return this.#route(request).catch((error: unknown) => {
+      this.#options.log.error({ reason: describeUnknown(error) }, 'the one-time page failed');
+      return this.textPage(500, 'failed');
+    });
+  }
+
+  async #route(request: IncomingMessage): Promise<Reply> {
     const path = request.url ?? '';
     const token = /^\/value\/([A-Za-z0-9_-]{1,100})$/.exec(path)?.[1];
     if (token === undefined) return this.textPage(404, 'nothing');
@@ -215,7 +208,7 @@ class Page {
 
   textPage(status: number, what: keyof typeof pageTexts.pages, closeConnection = false): Reply {
     const { title, lines } = pageTexts.pages[what];
-    const body = renderMessage({ title, lines: this.#withCommandNames(lines), kind: 'refused' });
+    const body = renderMessage(title, this.#withCommandNames(lines), 'refused');
     return { status, body, closeConnection };
   }
 

@@ -1,6 +1,7 @@
 /** Runs the tool calls of a coding agent as commands, with the permissions of the actor `agent`. */
 
 import { randomUUID } from 'node:crypto';
+import { waitAtMost } from '../../../core/async/promises.ts';
 import type { Card } from '../../../core/cards/card.ts';
 import { errorCard, internalError } from '../../../core/cards/error-card.ts';
 import type { Clock } from '../../../core/clock.ts';
@@ -103,17 +104,10 @@ export class ToolRunner {
     signal.throwIfAborted();
     const deliveryId = randomUUID();
     const replyTo = { surface: 'terminal', call: deliveryId };
-    const ended = new AbortController();
     const answer = dispatcher
       .run({ command, rawArgs: parsed.rawArgs, actor, replyTo, deliveryId, signal })
-      .finally(() => {
-        ended.abort();
-        this.#cards.delete(deliveryId);
-      });
-    const isLate = await this.#options.clock.sleep(answerTimeoutMs, ended.signal).then(
-      () => true,
-      () => false,
-    );
+      .finally(() => this.#cards.delete(deliveryId));
+    const isLate = (await waitAtMost(this.#options.clock, answerTimeoutMs, answer)) === undefined;
     const current = this.#cards.get(deliveryId);
     return isLate && current !== undefined
       ? reportInProgress(command, stillWorking(current))

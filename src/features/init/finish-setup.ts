@@ -33,19 +33,14 @@ export async function finishSetup(options: InitOptions, written: Written) {
 /** Locations are only recorded in a Vault that the user has agreed to set up, which also shows that it is the right one. */
 async function changeVault(
   { prompt, ports: { vault: login }, call }: InitOptions,
-  { chosen: { site, installation }, known, review, isRunning }: Written,
+  { chosen, known, review, isRunning }: Written,
 ) {
   const ticked = review.notSecret.length;
   // For a running bot, `/vault doctor` reports anything that was already missing in Vault.
   const vaultSetup =
     isRunning && review.worker.lists === undefined && ticked === 0
       ? ('done' as const)
-      : await offerVaultSetup(
-          { prompt, login, notSecret: ticked, call },
-          known,
-          site.namespace,
-          installation?.values,
-        );
+      : await offerVaultSetup({ prompt, login, notSecret: ticked, call }, known, chosen);
   const locations =
     ticked > 0 && (await mayWriteToVault(prompt, vaultSetup)) && login?.locations(known?.vault.namespace);
   const recorded = locations ? await recordNotSecret({ prompt, locations, call }, review.notSecret) : 0;

@@ -1,9 +1,10 @@
 /** Creates the monitor that reports a cluster which the bot can't watch. */
 
 import type { Cluster } from '../../../core/ports/cluster.ts';
+import { duplicateCard } from '../cards.ts';
 import { Monitor } from '../monitor.ts';
 import { type SharedMonitorOptions, withClusterTiming } from '../monitor-options.ts';
-import { clusterCard, duplicateClusterCard } from './cards.ts';
+import { clusterCard, doctorAction } from './cards.ts';
 import { type ClusterObservation, type ClusterState, clusterRecord, updateClusters } from './incidents.ts';
 import { observeOutages } from './observe.ts';
 
@@ -23,7 +24,7 @@ export function monitorClusters(
     record: clusterRecord,
     cards: {
       incident: (_, incident) => clusterCard(incident, options.rules.graceMs),
-      duplicate: duplicateClusterCard,
+      duplicate: (incident) => duplicateCard(incident, doctorAction),
     },
   });
   return monitor;

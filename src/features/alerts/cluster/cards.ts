@@ -6,7 +6,7 @@ import { describeDuration } from '../../../core/time.ts';
 import { duplicateCard, lateLine } from '../cards.ts';
 import type { ClusterIncident } from './incidents.ts';
 
-const doctorAction: Action = { label: 'Run checks', command: botCommand('vault doctor') };
+export const doctorAction: Action = { label: 'Run checks', command: botCommand('vault doctor') };
 
 /**
  * Builds the alert for an unavailable cluster. The result must depend only on the arguments, not on the current time,
@@ -48,8 +48,4 @@ function currentCard({ cluster, why, since, calmSince, removed }: ClusterInciden
     ],
     actions: [{ label: 'Show recent changes', command: botCommand('secret activity') }],
   };
-}
-
-export function duplicateClusterCard(incident: ClusterIncident): Card {
-  return duplicateCard(incident, doctorAction);
 }

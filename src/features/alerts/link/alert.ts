@@ -1,12 +1,13 @@
 /** Creates the monitors that report External Secrets, a secret store, or Vault's TLS certificate. */
 
 import { dayMs } from '../../../core/time.ts';
+import { duplicateCard } from '../cards.ts';
 import { decideCertificates, decideSync } from '../decide.ts';
 import { type ChangeSource, pastLinkOutage, withInterruptedChanges } from '../interrupted.ts';
 import { Monitor, type MonitorOptions } from '../monitor.ts';
 import { type SharedMonitorOptions, withClusterTiming } from '../monitor-options.ts';
 import type { MonitoredVault } from '../seal/alert.ts';
-import { duplicateLinkCard, linkCard } from './cards.ts';
+import { linkAction, linkCard } from './cards.ts';
 import type { ObservedCertificate } from './certificates.ts';
 import { type LinkIncidents, linkRecord, type Sightings } from './incidents.ts';
 import { type ObservedSync, observeSync, type SyncSources } from './observe.ts';
@@ -54,7 +55,7 @@ function linkOptions(options: SharedMonitorOptions, mounts: readonly ChangeSourc
   const cards: MonitorOptions<LinkIncidents, unknown>['cards'] = {
     incident: (_, incident) => linkCard(incident, options.rules.graceMs),
     complete: (card, incident, call) => withInterruptedChanges(card, pastLinkOutage(incident), mounts, call),
-    duplicate: duplicateLinkCard,
+    duplicate: (incident) => duplicateCard(incident, linkAction(incident)),
   };
   // The API server can wait 30 seconds for a webhook.
   return { ...withClusterTiming(options), timeoutMs: 45_000, cards };

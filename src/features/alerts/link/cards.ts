@@ -17,7 +17,7 @@ import { duplicateCard, lateLine, listFailingAction, vaultStatusAction } from '.
 import type { BrokenLink, LinkIncident } from './incidents.ts';
 
 /** Vault's status says nothing about External Secrets or the bot's watches. */
-function actionFor({ link: { problem } }: LinkIncident): Action {
+export function linkAction({ link: { problem } }: LinkIncident): Action {
   return problem.code === 'certificate-expiring' || problem.code === 'store-not-ready'
     ? vaultStatusAction
     : listFailingAction;
@@ -30,7 +30,7 @@ function actionFor({ link: { problem } }: LinkIncident): Action {
 export function linkCard(incident: LinkIncident, graceMs: number): Card {
   const { problem } = incident.link;
   const details = [`Incident ${incident.number}.`, ...lateLine(incident, graceMs)];
-  const card = { ...currentCard(incident), actions: [actionFor(incident)], details };
+  const card = { ...currentCard(incident), actions: [linkAction(incident)], details };
   return problem.code === 'certificate-expiring' ? aboutVault(problem.vault, card) : card;
 }
 
@@ -116,8 +116,4 @@ export function describeLink({ problem, otherStores }: BrokenLink, state: 'broke
     return `${describePart(problem)} and ${otherStores} more are ${state === 'broken' ? 'not Ready' : 'Ready again'}`;
   if (state === 'broken') return capitalise(describeSyncProblem(problem));
   return `${capitalise(describePart(problem))} is ${problem.code === 'store-not-ready' ? 'Ready' : 'working'} again`;
-}
-
-export function duplicateLinkCard(incident: LinkIncident): Card {
-  return duplicateCard(incident, actionFor(incident));
 }

@@ -239,7 +239,8 @@ function updateRecovering({ open, before, state, at }: Transition, { stableMs }:
   return at - Date.parse(since) < stableMs || awaitsResync ? next : { ...next, endedAt: isoTime(at) };
 }
 
-function updateOngoing({ open, before, state, at }: Transition, severity: Severity): SealIncident {
+function updateOngoing(transition: Transition, severity: Severity): SealIncident {
+  const { open, before, state, at } = transition;
   const incident: SealIncident = {
     ...open,
     severity,
@@ -247,7 +248,7 @@ function updateOngoing({ open, before, state, at }: Transition, severity: Severi
     ...(state.fault && { hadFault: true }),
   };
   delete incident.calmSince;
-  const change = describeChange(before, state, changeOutcome(open, severity, before, state));
+  const change = describeChange(before, state, changeOutcome(transition, severity));
   const isBetter = countDownNodes(state) < countDownNodes(before);
   const entryState = severity === 'emergency' && !isBetter ? 'failure' : 'warning';
   if (change !== undefined)
@@ -255,7 +256,7 @@ function updateOngoing({ open, before, state, at }: Transition, severity: Severi
       at: isoTime(at),
       ...change,
       state: entryState,
-      mention: shouldMention({ open, before, state, at }, severity),
+      mention: shouldMention(transition, severity),
     });
   return isReminderDue(open, at) ? addReminder(incident, state, at) : incident;
 }
@@ -268,14 +269,9 @@ function countDownNodes({ replicas }: SealState): number {
   return replicas.filter((node) => !isWorking(node)).length;
 }
 
-function changeOutcome(
-  open: SealIncident,
-  severity: Severity,
-  before: SealState,
-  { replicas, fault }: SealState,
-): string | undefined {
-  if (severity === open.severity && fault?.cause === before.fault?.cause) return undefined;
-  return severity === 'emergency' ? describeOutage(replicas, fault) : describeReturn(before);
+function changeOutcome({ open, before, state }: Transition, severity: Severity): string | undefined {
+  if (severity === open.severity && state.fault?.cause === before.fault?.cause) return undefined;
+  return severity === 'emergency' ? describeOutage(state.replicas, state.fault) : describeReturn(before);
 }
 
 /** Minimum time between two mentions of the unseal key holders for emergencies in the same incident. */

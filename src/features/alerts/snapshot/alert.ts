@@ -2,9 +2,10 @@
 
 import { formatObjectName } from '../../../core/names/names.ts';
 import type { SnapshotStatus, Snapshots } from '../../../core/ports/snapshots.ts';
+import { duplicateCard } from '../cards.ts';
 import { Monitor } from '../monitor.ts';
 import { type SharedMonitorOptions, withVaultAndCluster } from '../monitor-options.ts';
-import { duplicateSnapshotCard, snapshotCard } from './cards.ts';
+import { readinessAction, snapshotCard } from './cards.ts';
 import { type SnapshotRules, type SnapshotState, snapshotRecord, updateSnapshots } from './incidents.ts';
 
 export interface MonitoredSnapshots {
@@ -34,7 +35,7 @@ export function monitorSnapshots(
     cards: {
       incident: (_, incident) =>
         withVaultAndCluster(snapshotCard(incident, cronJob, rules), shownName, options),
-      duplicate: duplicateSnapshotCard,
+      duplicate: (incident) => duplicateCard(incident, readinessAction),
     },
   });
 }

@@ -22,7 +22,7 @@ export function snapshotCard(
   return { ...card, details: [...(card.details ?? []), ...lateLine(incident, graceMs)] };
 }
 
-const readinessAction: Action = { label: 'Show checklist', command: botCommand('vault readiness') };
+export const readinessAction: Action = { label: 'Show checklist', command: botCommand('vault readiness') };
 
 const snapshotAction: Action = { label: 'Take a snapshot', command: botCommand('vault snapshot') };
 
@@ -83,8 +83,4 @@ function endedCard({ since, lastGood }: SnapshotIncident, endedAt: string): Card
     actions: [readinessAction],
     details: [`Resolved ${took} after it was detected.`],
   };
-}
-
-export function duplicateSnapshotCard(incident: SnapshotIncident): Card {
-  return duplicateCard(incident, readinessAction);
 }

@@ -51,11 +51,9 @@ export function remotePlanner(
   cluster: ClusterName,
 ): RemotePlanner | undefined {
   const manifest = plainDocuments(files.get(bot.path) ?? '')?.[bot.documentIndex];
-  if (valueAt(manifest, 'kind') === 'HelmRelease')
-    return fluxPlanner(files, { path: bot.path, manifest }, cluster);
-  return valueAt(manifest, 'kind') === 'Application'
-    ? argoPlanner(files, { path: bot.path, manifest }, cluster)
-    : undefined;
+  const kind = valueAt(manifest, 'kind');
+  if (kind === 'HelmRelease') return fluxPlanner(files, { path: bot.path, manifest }, cluster);
+  return kind === 'Application' ? argoPlanner(files, { path: bot.path, manifest }, cluster) : undefined;
 }
 
 export function helmRelease(cluster: ClusterName): RemoteRelease {

@@ -3,7 +3,7 @@
 import { basename, dirname, join } from 'node:path/posix';
 import { mostCommon } from '../../../core/majority.ts';
 import type { Namespace } from '../../../core/names/names.ts';
-import { deployerOf } from '../../../core/ports/deployer.ts';
+import { type DeployUnit, deployerOf } from '../../../core/ports/deployer.ts';
 import { cleanPath } from '../../../repository/built-paths.ts';
 import { inferFormatting, writeManifest } from '../../../repository/formatting.ts';
 import { kustomizationNames, localEntries } from '../../../repository/kustomization.ts';
@@ -43,6 +43,7 @@ export const fluxDeploySteps = ['Commit and push. Flux will install the bot at i
 
 interface Search extends SiteContext {
   readonly namespace: Namespace;
+  readonly applied: readonly DeployUnit[];
   readonly manifests: readonly AppFile[];
   /** Every Flux Kustomization in the repository, including those of other clusters. */
   readonly declarations: readonly BuiltObject[];
@@ -51,24 +52,19 @@ interface Search extends SiteContext {
 function startSearch(context: SiteContext, namespace: Namespace): Search {
   const units = context.units.filter(({ unit }) => deployerOf(unit.id) === 'Flux');
   const { files } = context.checkout;
-  const manifests = readAppFiles(
-    files,
-    units.map(({ unit }) => unit),
-  );
+  const applied = units.map(({ unit }) => unit);
+  const manifests = readAppFiles(files, applied);
   const declarations = [...files]
     .filter(([, text]) => text.includes('kustomize.toolkit.fluxcd.io/'))
     .flatMap(([path, text]) => objectsInFile({ path, text }).filter(isFluxUnit));
-  return { ...context, units, namespace, manifests, declarations };
+  return { ...context, units, namespace, applied, manifests, declarations };
 }
 
 /** Lists the candidate places for the bot's directory. The caller must still check each one with `findSiteProblem`. */
 export function findFluxSites(context: SiteContext, namespace: Namespace): readonly Site[] {
   const search = startSearch(context, namespace);
   const hosts = search.units.filter((each) => each.role !== 'app' && !isRestricted(search, each));
-  const perApp = perAppLayout(
-    search.manifests,
-    search.units.map(({ unit }) => unit),
-  );
+  const perApp = perAppLayout(search.manifests, search.applied);
   const host = hosts.find(({ unit }) => unit === perApp?.covering);
   return [
     ...(perApp === undefined || host === undefined

@@ -80,7 +80,7 @@ async function reviewAndAskForGit(
   const review = await options.review(isPossible && !isImplied && isListed);
   const isWanted =
     isPossible && (isImplied || (isListed ? review.wantsPullRequests : await askPullRequests(prompt)));
-  const proposals = isWanted ? await askProposals(options, people, options.source) : withoutProposals(people);
+  const proposals = isWanted ? await askProposals(options, people) : withoutProposals(people);
   return { review, ...withTokens(proposals, slack) };
 }
 
@@ -125,9 +125,8 @@ function withoutProposals(people: readonly Person[]): Proposals {
 
 /** Asks which Git host receives pull requests, and how the bot authenticates to it. */
 async function askProposals(
-  { prompt, checks, call }: InterviewOptions,
+  { prompt, checks, source, call }: InterviewOptions,
   people: readonly Person[],
-  source: GitBranch | undefined,
 ): Promise<Proposals> {
   const found = source && parseGitRemote(source.url);
   if (found === undefined) {

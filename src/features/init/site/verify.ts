@@ -55,14 +55,9 @@ export async function buildWithDeclared(files: Files, unit: DeployUnit): Promise
   const built = await buildUnits(files, [unit]);
   const declared = built
     .flatMap(({ objects }) => objects)
-    .filter((object) => isBotFluxUnit(object) && declaredPath(object) !== unit.path);
-  return [
-    ...built,
-    ...(await buildUnits(
-      files,
-      declared.map((object) => declaredUnit(object, unit)),
-    )),
-  ];
+    .filter((object) => isBotFluxUnit(object) && declaredPath(object) !== unit.path)
+    .map((object) => declaredUnit(object, unit));
+  return [...built, ...(await buildUnits(files, declared))];
 }
 
 function declaredUnit(object: BuiltObject, { id }: DeployUnit): DeployUnit {

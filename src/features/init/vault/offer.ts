@@ -8,6 +8,7 @@ import type { PlainMap } from '../../../repository/yaml.ts';
 import type { Configuration } from '../../../setup/config/schema/schema.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import type { KeyLocations } from '../not-secret.ts';
+import type { ChosenSite } from '../site/choose.ts';
 import { type ConfiguredVault, vaultTargetOf } from './target.ts';
 import { type VaultSetupResult, vaultWriteQuestion } from './vault.ts';
 
@@ -39,8 +40,7 @@ interface VaultOffer {
 export async function offerVaultSetup(
   { prompt, login, notSecret, call }: VaultOffer,
   configuration: Configuration | undefined,
-  namespace: Namespace,
-  values: PlainMap | undefined,
+  { site, installation }: ChosenSite,
 ): Promise<VaultSetupState> {
   if (login === undefined || configuration === undefined) return 'skipped';
   try {
@@ -51,7 +51,10 @@ export async function offerVaultSetup(
       default: prompt.isInteractive,
     });
     if (!isWanted) return 'skipped';
-    return await login.setUp(vaultTargetOf(configuration, namespace, { values }), call);
+    return await login.setUp(
+      vaultTargetOf(configuration, site.namespace, { values: installation?.values }),
+      call,
+    );
   } catch (error) {
     if (!isKnownError(error)) throw error;
     prompt.say('', `✗ Couldn’t finish setting up Vault: ${error.problem}. ${error.next}`);

@@ -4,6 +4,7 @@ import type { ClusterSurvey } from '../../core/ports/survey.ts';
 import { isOlder } from '../../core/versions.ts';
 import { isRecord, type PlainMap } from '../../repository/yaml.ts';
 import { releaseName } from '../../setup/release.ts';
+import type { NewFile } from './checkout.ts';
 import { compactStyle } from './compact-yaml.ts';
 
 export interface Chart {
@@ -20,6 +21,14 @@ export interface Chart {
   readonly platform?: PlainMap;
   /** The certificates of Vault's private CA, as PEM. */
   readonly vaultCa?: string | undefined;
+}
+
+/** The chart, configuration and Secret to install at a site. */
+export interface Release {
+  readonly chart: Chart;
+  readonly configuration: PlainMap;
+  /** The encrypted Secret, if one needs to be written. */
+  readonly secret?: NewFile | undefined;
 }
 
 /** The chart's directory in Chatelaine's own repository. */
@@ -85,13 +94,7 @@ export function chartSource(chart: Chart, interval: unknown) {
   };
 }
 
-export function chartValues({
-  chart,
-  configuration,
-}: {
-  readonly chart: Chart;
-  readonly configuration: PlainMap;
-}) {
+export function chartValues({ chart, configuration }: Release) {
   // The chart adds the `worker` section to the configuration when it installs the worker.
   const { worker, ...config } = configuration;
   return {

@@ -7,7 +7,7 @@ import { isGithubCloud, webHostname } from '../../core/names/repository-url.ts';
 import type { GitHostKind } from '../../core/ports/git-host.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../../core/ports/survey.ts';
 import { trimEndSlashes, trimSlashes } from '../../core/text.ts';
-import { isRecord } from '../../repository/yaml.ts';
+import { isRecord, type PlainMap } from '../../repository/yaml.ts';
 import { Configuration } from '../../setup/config/schema/schema.ts';
 import { findOtherMounts, sharesVault } from '../../setup/store-mounts.ts';
 import { initError } from './errors.ts';
@@ -18,6 +18,13 @@ export interface GitRemote {
   readonly host: GitHostKind;
   readonly address: string;
   readonly repository: RepositoryName;
+}
+
+export type GitBase = GitRemote & { readonly base: string };
+
+export interface GitApp {
+  readonly id: string;
+  readonly installation: string;
 }
 
 /**
@@ -62,23 +69,18 @@ export interface Facts {
   /** The usual refresh interval of ExternalSecrets, unless that is the default. */
   readonly refreshInterval?: string | undefined;
   /** The configuration that the repository already has. Absent for a new installation. */
-  readonly existing?: Readonly<Record<string, unknown>> | undefined;
+  readonly existing?: PlainMap | undefined;
   readonly administrators: readonly { readonly id: string; readonly logins: readonly string[] }[];
   readonly alerts?: string | undefined;
   /** The worker's `checks` and `issuers`, if this run enables it or adds to them. */
-  readonly workerLists?: Readonly<Record<string, unknown>> | undefined;
-  readonly git?:
-    | (GitRemote & {
-        readonly base: string;
-        readonly app?: { readonly id: string; readonly installation: string } | undefined;
-      })
-    | undefined;
+  readonly workerLists?: PlainMap | undefined;
+  readonly git?: (GitBase & { readonly app?: GitApp | undefined }) | undefined;
 }
 
 export const adminGroup = 'platform-admins';
 
 /** Returns only the settings that differ from the chart's defaults. */
-export function buildConfiguration(facts: Facts): Readonly<Record<string, unknown>> {
+export function buildConfiguration(facts: Facts): PlainMap {
   const { administrators, alerts, survey, replicas } = facts;
   const admins = adminNames(facts);
   const isShamir = replicas.some(
@@ -125,14 +127,11 @@ function otherMountsOf({ store, survey }: Facts): readonly string[] {
 }
 
 /** Adds the section that the chart adds for `worker.enabled`. */
-export function withWorker(
-  configuration: Readonly<Record<string, unknown>>,
-  isEnabled: boolean,
-): Readonly<Record<string, unknown>> {
+export function withWorker(configuration: PlainMap, isEnabled: boolean): PlainMap {
   return isEnabled ? { worker: {}, ...configuration } : configuration;
 }
 
-function withoutEmpty(sections: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
+function withoutEmpty(sections: PlainMap): PlainMap {
   return Object.fromEntries(
     Object.entries(sections).filter(
       ([, value]) =>
@@ -290,7 +289,7 @@ function mergeValues(defaults: unknown, values: unknown): unknown {
   return Object.fromEntries(Object.entries(merged).filter(([, value]) => value !== null));
 }
 
-export function parseConfiguration(configuration: Readonly<Record<string, unknown>>) {
+export function parseConfiguration(configuration: PlainMap) {
   return Configuration.safeParse(mergeValues(chartDefaults, configuration));
 }
 
@@ -298,7 +297,7 @@ export function parseConfiguration(configuration: Readonly<Record<string, unknow
  * Merges in the chart's defaults, giving the configuration that the bot will run with. Throws config-invalid if it is
  * invalid, so that the user finds out now and not when the pod starts.
  */
-export function completeConfiguration(configuration: Readonly<Record<string, unknown>>): Configuration {
+export function completeConfiguration(configuration: PlainMap): Configuration {
   const checked = parseConfiguration(configuration);
   if (checked.success) return checked.data;
   const keys = checked.error.issues.map(({ path, message }) => `${path.join('.')} ${message}`);

@@ -12,15 +12,14 @@ import { type Checkout, saveUntracked } from './checkout.ts';
 import type { Prompt } from './interview/prompt.ts';
 import { layOutLastScreen } from './last-screen.ts';
 import { describeRecorded } from './not-secret.ts';
+import type { InitOptions } from './options.ts';
 import type { SitePlan } from './site/site.ts';
 import type { TokensStorage } from './tokens/storage.ts';
 import { vaultCaFile } from './vault/authority.ts';
 import type { VaultSetupState } from './vault/offer.ts';
 import { countDrafts } from './worker/drafts.ts';
 
-export interface Outcome {
-  readonly checkout: Checkout;
-  readonly packagedFiles: PackagedFiles | undefined;
+export interface Outcome extends Pick<InitOptions, 'checkout' | 'packagedFiles' | 'command'> {
   readonly plan: SitePlan;
   /** Undefined if the installation keeps its values where `init` can't read them. */
   readonly configuration: Configuration | undefined;
@@ -46,8 +45,6 @@ export interface Outcome {
   readonly notSecret: { readonly ticked: number; readonly recorded: number };
   /** The name of the Secret that this run has created in the cluster. */
   readonly createdSecret: string | undefined;
-  /** The command that runs `init` again. */
-  readonly command: string;
 }
 
 /**

@@ -5,9 +5,9 @@ import type { Namespace } from '../../../core/names/names.ts';
 import { defaultFormatting, writeManifest } from '../../../repository/formatting.ts';
 import type { PlainMap } from '../../../repository/yaml.ts';
 import { namespaceLabels, releaseName } from '../../../setup/release.ts';
-import { type Chart, chartPath, chartValues, isPublished } from '../chart-source.ts';
+import { type Chart, chartPath, chartValues, isPublished, type Release } from '../chart-source.ts';
 import { writeValuesFile } from '../site/helm.ts';
-import type { PlannedChange, Release } from '../site/site.ts';
+import type { PlannedChange } from '../site/site.ts';
 
 export const applicationValuesKeys = ['spec', 'source', 'helm', 'valuesObject', 'config'];
 

@@ -11,10 +11,18 @@ import { escapeForHelm } from '../../../repository/helm-chart.ts';
 import type { TextFile } from '../../../repository/kustomization.ts';
 import { textOf, valueAt } from '../../../repository/yaml.ts';
 import { isSharedNamespace, releaseName } from '../../../setup/release.ts';
+import type { Release } from '../chart-source.ts';
 import { listAbove, newKustomization } from '../flux/plan.ts';
-import { foldersAbove, isApplication, isUnder, isWorkload, objectsInFile } from '../site/applied.ts';
+import {
+  foldersAbove,
+  isApplication,
+  isUnder,
+  isWorkload,
+  objectsInFile,
+  objectsOfKind,
+} from '../site/applied.ts';
 import { appDirectoryPattern, declarationPattern, fillPattern } from '../site/path-patterns.ts';
-import { type Release, ranks, type Site, type SiteContext, type SitePlan } from '../site/site.ts';
+import { ranks, type Site, type SiteContext, type SitePlan } from '../site/site.ts';
 import { type ClassifiedUnit, isInfrastructure } from '../site/unit-roles.ts';
 import {
   type ApplicationSettings,
@@ -58,9 +66,7 @@ export function findArgoSites(context: SiteContext, namespace: Namespace): reado
  */
 export function manualArgoSite(context: SiteContext, namespace: Namespace): Site {
   const search = startSearch(context, namespace);
-  const others = [...context.checkout.files].flatMap(([path, text]) =>
-    objectsInFile({ path, text }).filter(isApplication),
-  );
+  const others = objectsOfKind(context.checkout.files, 'Application').filter(isApplication);
   const patterns = others
     .map((each) => declarationPattern(each, undefined))
     .filter(

@@ -17,7 +17,7 @@ import { answerFor } from '../../../keys/answer/answer.ts';
 import { asIdentifier } from './address.ts';
 import { classOfAnswer } from './by-name.ts';
 import type { FoundEvidence, KeyFinding, Warning } from './finding.ts';
-import { type ChosenLogin, chooseLogin, loginFields } from './logins/choose.ts';
+import { type ChosenLogin, chooseLogin, type LoginFieldName, loginFields } from './logins/choose.ts';
 import { type FoundLogin, isDatabase, type KeyUse } from './logins/login.ts';
 import { findVendor } from './logins/vendor.ts';
 import { toWords } from './neighbours.ts';
@@ -247,10 +247,7 @@ function evidenceOf({ key, inPods }: KeyFacts, login: ChosenLogin | undefined): 
   return [...evidence, ...loginFields.flatMap((field) => settingEvidence(field, login))];
 }
 
-function settingEvidence(
-  field: (typeof loginFields)[number],
-  login: FoundLogin | undefined,
-): readonly FoundEvidence[] {
+function settingEvidence(field: LoginFieldName, login: FoundLogin | undefined): readonly FoundEvidence[] {
   const { value, source = '' } = login?.[field] ?? {};
   const name = value && asIdentifier([source]);
   return name ? [{ code: 'setting', field, name }] : [];

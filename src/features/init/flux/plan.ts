@@ -4,12 +4,12 @@ import { basename, dirname, join, relative } from 'node:path/posix';
 import type { Namespace } from '../../../core/names/names.ts';
 import { type Formatting, inferFormatting, writeManifest } from '../../../repository/formatting.ts';
 import { addResource, type TextFile } from '../../../repository/kustomization.ts';
-import { isRecord, type PlainMap, textOf, valueAt } from '../../../repository/yaml.ts';
+import { isRecord, type PlainMap, recordAt, textOf, valueAt } from '../../../repository/yaml.ts';
 import { namespaceLabels, releaseName } from '../../../setup/release.ts';
-import { chartSource, chartValues } from '../chart-source.ts';
+import { chartSource, chartValues, type Release } from '../chart-source.ts';
 import type { Checkout, NewFile } from '../checkout.ts';
 import { isUnder, kustomizationAt, kustomizationsAbove, objectsOfKind } from '../site/applied.ts';
-import type { PlannedChange, Release } from '../site/site.ts';
+import type { PlannedChange } from '../site/site.ts';
 import { type AppFile, type AppLayout, commonManifest, unitFileOf } from './layout.ts';
 import {
   namespaceKustomizations,
@@ -69,7 +69,7 @@ function releaseFiles({ layout, location, chart, configuration }: PlanOptions): 
       names,
     );
   const source = chartSource(chart, valueAt(neighbours('OCIRepository'), 'spec', 'interval') ?? '1h');
-  const usual = valueAt(neighbours('HelmRelease'), 'spec');
+  const usual = recordAt(neighbours('HelmRelease'), 'spec');
   const inheritedFields = [
     'install',
     'upgrade',
@@ -79,9 +79,7 @@ function releaseFiles({ layout, location, chart, configuration }: PlanOptions): 
     'maxHistory',
     'driftDetection',
   ];
-  const inherited = Object.entries(isRecord(usual) ? usual : {}).filter(([key]) =>
-    inheritedFields.includes(key),
-  );
+  const inherited = Object.entries(usual).filter(([key]) => inheritedFields.includes(key));
   const release = writeManifest(
     {
       apiVersion: 'helm.toolkit.fluxcd.io/v2',
@@ -193,16 +191,13 @@ function fluxKustomization({ layout, location }: PlanOptions, path: string): Pla
     (file) => isFluxKustomization(file) && unitFileOf(file.path) === layout.each?.file,
   );
   const common = commonManifest(neighbours, { namespace: location.namespace, app: releaseName });
-  const spec = valueAt(common, 'spec');
-  const inherited = Object.entries(isRecord(spec) ? spec : {}).filter(
-    ([key]) => !appSpecificFields.includes(key),
-  );
-  const { metadata } = common;
+  const spec = recordAt(common, 'spec');
+  const inherited = Object.entries(spec).filter(([key]) => !appSpecificFields.includes(key));
   const { decryption } = layout;
   const manifest = {
     apiVersion: 'kustomize.toolkit.fluxcd.io/v1',
     kind: 'Kustomization',
-    metadata: { ...(isRecord(metadata) ? metadata : {}), name: releaseName },
+    metadata: { ...recordAt(common, 'metadata'), name: releaseName },
     spec: {
       interval: '1h',
       prune: true,
@@ -257,15 +252,11 @@ function namespaceManifest(
   folder: string,
 ): PlannedChange {
   const others = layout.files.filter(({ kind }) => kind === 'Namespace');
-  const metadata = valueAt(commonManifest(others, { namespace, app: releaseName }), 'metadata');
+  const metadata = recordAt(commonManifest(others, { namespace, app: releaseName }), 'metadata');
   const manifest = {
     apiVersion: 'v1',
     kind: 'Namespace',
-    metadata: {
-      ...(isRecord(metadata) ? metadata : {}),
-      name: namespace,
-      labels: namespaceLabels,
-    },
+    metadata: { ...metadata, name: namespace, labels: namespaceLabels },
   };
   return {
     path: join(folder, 'namespace.yaml'),

@@ -9,6 +9,7 @@ import { inferFormatting, writeManifest } from '../../../repository/formatting.t
 import { kustomizationNames, localEntries } from '../../../repository/kustomization.ts';
 import { valueAt } from '../../../repository/yaml.ts';
 import { isSharedNamespace, releaseName } from '../../../setup/release.ts';
+import type { Release } from '../chart-source.ts';
 import {
   type BuiltObject,
   declaredPath,
@@ -18,14 +19,7 @@ import {
   objectsInFile,
 } from '../site/applied.ts';
 import { appDirectoryPattern, declarationPattern, fillPattern } from '../site/path-patterns.ts';
-import {
-  type PlannedChange,
-  type Release,
-  ranks,
-  type Site,
-  type SiteContext,
-  type SitePlan,
-} from '../site/site.ts';
+import { type PlannedChange, ranks, type Site, type SiteContext, type SitePlan } from '../site/site.ts';
 import { type ClassifiedUnit, isInfrastructure } from '../site/unit-roles.ts';
 import {
   type AppFile,

@@ -81,7 +81,7 @@ export async function resolveVariables(
     ]),
   ];
   prompt.say(
-    ...describeSkipped(prompt, { unknown, unread, isVaultKnown }),
+    ...describeSkipped(prompt, unknown, unread, isVaultKnown),
     ...describeMisplaced(findMisplaced(written), installation?.path),
   );
   return {
@@ -166,11 +166,9 @@ function describeMisplaced(settings: readonly string[], file: string | undefined
 
 function describeSkipped(
   { hasPerson }: Prompt,
-  {
-    unknown,
-    unread,
-    isVaultKnown,
-  }: Pick<Variables, 'unknown' | 'isVaultKnown'> & { readonly unread: readonly string[] },
+  unknown: readonly string[],
+  unread: readonly string[],
+  isVaultKnown: boolean,
 ): readonly string[] {
   if (unknown.length === 0) return [];
   return [

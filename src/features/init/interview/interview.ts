@@ -7,7 +7,7 @@ import type { SecretValue } from '../../../core/secret-value.ts';
 import { usersWith } from '../../../setup/config/load.ts';
 import type { Configuration } from '../../../setup/config/schema/schema.ts';
 import { type Chart, isCommit, isPublished } from '../chart-source.ts';
-import { adminGroup, type Facts, parseGitRemote } from '../configuration.ts';
+import { adminGroup, type Facts, type GitBase, parseGitRemote } from '../configuration.ts';
 import type { Review } from '../review.ts';
 import type { Installation } from '../site/installations.ts';
 import type { Tokens, TokensStorage } from '../tokens/storage.ts';
@@ -24,7 +24,6 @@ import {
   askPullRequests,
   askSlack,
   type CredentialChecks,
-  type GitBase,
   noSlack,
   type Person,
 } from './questions.ts';

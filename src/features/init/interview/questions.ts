@@ -16,7 +16,8 @@ import { quote } from '../../../core/sanitize.ts';
 import type { SecretValue } from '../../../core/secret-value.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
 import { isCommit } from '../chart-source.ts';
-import type { GitRemote } from '../configuration.ts';
+import type { GitApp, GitBase, GitRemote } from '../configuration.ts';
+import type { Tokens } from '../tokens/storage.ts';
 import type { Checked, Prompt } from './prompt.ts';
 import { slackAppLink } from './slack-app.ts';
 
@@ -41,18 +42,9 @@ export interface GitPlanFeatures {
   readonly canProtect: boolean;
 }
 
-export type GitBase = GitRemote & { readonly base: string };
-
 export type GitCredentials =
   | { readonly token: () => string }
   | { readonly app: GitApp; readonly privateKey: () => string };
-
-export interface GitApp {
-  readonly id: string;
-  readonly installation: string;
-}
-
-type Values = ReadonlyMap<KeyName, SecretValue>;
 
 const secretKey = (name: string): KeyName => name as KeyName;
 
@@ -94,7 +86,7 @@ const slackAppsUrl = 'https://api.slack.com/apps';
 
 interface SlackAnswers {
   readonly people: readonly Person[];
-  readonly values: Values;
+  readonly values: Tokens;
 }
 
 /** The result when the user skips the Slack tokens. */
@@ -216,7 +208,7 @@ export async function askGitHost(prompt: Prompt, remote: GitRemote): Promise<Git
 
 interface GitAnswers {
   readonly app?: GitApp;
-  readonly values: Values;
+  readonly values: Tokens;
   readonly plan: GitPlanFeatures;
 }
 

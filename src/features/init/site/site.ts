@@ -4,7 +4,7 @@ import type { Namespace } from '../../../core/names/names.ts';
 import type { DeployUnit, GitBranch } from '../../../core/ports/deployer.ts';
 import type { ClusterSurvey } from '../../../core/ports/survey.ts';
 import type { PlainMap } from '../../../repository/yaml.ts';
-import type { Chart } from '../chart-source.ts';
+import type { Chart, Release } from '../chart-source.ts';
 import type { Checkout, NewFile } from '../checkout.ts';
 import type { ClassifiedUnit } from './unit-roles.ts';
 
@@ -48,14 +48,6 @@ export interface SiteContext {
   readonly source: GitBranch | undefined;
   /** The Flux Kustomizations and Argo CD Applications in this cluster that deploy from the repository. */
   readonly units: readonly ClassifiedUnit[];
-}
-
-/** The chart, configuration and Secret to install at a site. */
-export interface Release {
-  readonly chart: Chart;
-  readonly configuration: PlainMap;
-  /** The encrypted Secret, if one needs to be written. */
-  readonly secret?: NewFile | undefined;
 }
 
 export interface SitePlan {

@@ -2,7 +2,7 @@
 
 import type { ClusterSurvey, Labels, VaultBarrier, VaultClient } from '../../../core/ports/survey.ts';
 import { listInProse } from '../../../core/text.ts';
-import { isRecord, type PlainMap } from '../../../repository/yaml.ts';
+import { isRecord, type PlainMap, recordAt } from '../../../repository/yaml.ts';
 import { allVaults } from '../../../setup/config/fleet-layout.ts';
 import type { Configuration } from '../../../setup/config/schema/schema.ts';
 import { namespaceLabels, releaseName } from '../../../setup/release.ts';
@@ -78,9 +78,7 @@ function clientsOf(
 }
 
 function labelsIn(value: unknown): Labels {
-  return Object.fromEntries(
-    Object.entries(isRecord(value) ? value : {}).map(([key, each]) => [key, String(each)]),
-  );
+  return Object.fromEntries(Object.entries(recordAt(value)).map(([key, each]) => [key, String(each)]));
 }
 
 function describeBarrier({ namespace, port, policies, clients, isCertain }: VaultBarrier): string {

@@ -5,7 +5,7 @@ import { renderShellCommand, shell } from '../../../core/cards/shell-command.ts'
 import { issuerCronJob } from '../../../core/ports/issuer-job.ts';
 import { checksCronJob, checksLabel } from '../../../core/ports/login-job.ts';
 import { restoreCronJob } from '../../../core/ports/worker-job.ts';
-import { textOf } from '../../../repository/yaml.ts';
+import { type PlainMap, textOf } from '../../../repository/yaml.ts';
 import { releaseName } from '../../../setup/release.ts';
 import { snapshotsName } from './chart-values.ts';
 import type { Ownership, RequiredSetting, VaultSetupTarget } from './settings.ts';
@@ -106,10 +106,7 @@ interface Role {
 }
 
 /** A role belongs to the bot if it grants what `init vault` would, or if only the bot's own pods can use it. */
-function roleOwnership(
-  { owner, account, namespace, policy }: Role,
-  found: Readonly<Record<string, unknown>>,
-): Ownership {
+function roleOwnership({ owner, account, namespace, policy }: Role, found: PlainMap): Ownership {
   if (normaliseSetting(found['token_policies']) === policy && found['token_no_default_policy'] === true)
     return 'own';
   const accounts = normaliseSetting(found['bound_service_account_names']);
@@ -121,7 +118,7 @@ function roleOwnership(
 
 function admitsAccount(
   { account, namespace }: Pick<Role, 'account' | 'namespace'>,
-  found: Readonly<Record<string, unknown>>,
+  found: PlainMap,
 ): boolean {
   const admits = (field: string, name: string): boolean =>
     normaliseSetting(found[field])
@@ -246,7 +243,7 @@ function snapshotSettings({ snapshots, audience = 'vault' }: VaultSetupTarget): 
     'can take a snapshot, but not restore one',
     `path "${path}" {\n  capabilities = ["read"]\n}`,
   );
-  const canLogIn = (found: Readonly<Record<string, unknown>>): boolean =>
+  const canLogIn = (found: PlainMap): boolean =>
     admitsAccount(snapshots, found) && ['', audience].includes(textOf(found['audience']));
   // A wildcard may cover the path.
   const mayGrant = (rules: string): boolean => rules.includes(path) || /[*+]/.test(rules);
@@ -317,7 +314,7 @@ function headerSettings(): readonly RequiredSetting[] {
     command: shell`bao write sys/config/auditing/request-headers/${name} hmac=false`,
     path: `${headersPath}/${name}`,
     body: { hmac: false },
-    differences: (found: Readonly<Record<string, unknown>>) => {
+    differences: (found: PlainMap) => {
       const [setting] = Object.entries(found).filter(([key]) => key.toLowerCase() === name.toLowerCase());
       const { hmac } = (setting?.[1] ?? {}) as { readonly hmac?: unknown };
       return hmac === false

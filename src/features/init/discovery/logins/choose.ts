@@ -9,6 +9,8 @@ import { findServerLogin } from './server.ts';
 
 export const loginFields = ['url', 'user', 'database', 'tls', 'region'] as const;
 
+export type LoginFieldName = (typeof loginFields)[number];
+
 export interface ChosenLogin extends FoundLogin {
   /** The use that showed most. */
   readonly use: KeyUse;
@@ -87,7 +89,7 @@ function mayBeAtSameServer(one: FoundLogin, other: FoundLogin): boolean {
 
 /** Returns the values that the key's other uses give a field. */
 function rivalsFor(
-  name: (typeof loginFields)[number],
+  name: LoginFieldName,
   best: ChosenLogin,
   all: readonly ChosenLogin[],
 ): readonly LoginField[] {
@@ -104,11 +106,7 @@ function rivalsFor(
   });
 }
 
-function merge(
-  name: (typeof loginFields)[number],
-  own: LoginField,
-  rivals: readonly LoginField[],
-): LoginField {
+function merge(name: LoginFieldName, own: LoginField, rivals: readonly LoginField[]): LoginField {
   const known = [own, ...rivals].filter(({ value }) => value !== undefined);
   const values = new Set(known.map(({ value }) => value));
   if (name === 'url' && values.size !== 1) return guessAddress([own, ...rivals]);

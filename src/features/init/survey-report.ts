@@ -43,23 +43,15 @@ export function describeCluster(survey: ClusterSurvey): readonly string[] {
   return [
     `  ✓ connected to the cluster at ${server}: ${count(namespaces.length, 'namespace')}`,
     ...unseen.map((each) => `  ▲ ${each}`),
-    ...(survey.apiServerPort === 'unreadable'
-      ? [
-          '  ▲ the API server’s port couldn’t be looked up, so a new installation assumes 6443. Unless it is 443 or 6443, set networkPolicy.apiServerPort in the chart’s values',
-        ]
-      : []),
-    ...(unsupportedSync === undefined ? [] : [`  ✗ ${unsupportedSync.problem}: ${unsupportedSync.evidence}`]),
-    ...(unsupportedSync === undefined && survey.hasVaultSecretsOperator === true
-      ? [
-          '  ▲ Vault Secrets Operator is not supported for delivering secrets. The bot only manages secrets that External Secrets syncs',
-        ]
-      : []),
-    ...(hasAdmissionPolicies
-      ? []
-      : [
-          '  ✗ this cluster doesn’t support ValidatingAdmissionPolicy (Kubernetes 1.30 or later), so the bot won’t restart workloads or force syncs',
-        ]),
-  ];
+    survey.apiServerPort === 'unreadable' &&
+      '  ▲ the API server’s port couldn’t be looked up, so a new installation assumes 6443. Unless it is 443 or 6443, set networkPolicy.apiServerPort in the chart’s values',
+    unsupportedSync !== undefined && `  ✗ ${unsupportedSync.problem}: ${unsupportedSync.evidence}`,
+    unsupportedSync === undefined &&
+      survey.hasVaultSecretsOperator === true &&
+      '  ▲ Vault Secrets Operator is not supported for delivering secrets. The bot only manages secrets that External Secrets syncs',
+    !hasAdmissionPolicies &&
+      '  ✗ this cluster doesn’t support ValidatingAdmissionPolicy (Kubernetes 1.30 or later), so the bot won’t restart workloads or force syncs',
+  ].filter((each) => each !== false);
 }
 
 export function describeStore(store: VaultStore, stores: readonly VaultStore[]): readonly string[] {
@@ -67,18 +59,12 @@ export function describeStore(store: VaultStore, stores: readonly VaultStore[]):
   const others = findOtherMounts(store, stores);
   return [
     `  ✓ ${kind} ${name} reads ${count(countPaths(store), 'path')} from ${server}, mount ${mount}`,
-    ...(others.length === 0 ? [] : [`  ✓ other mounts in that Vault: ${others.join(', ')}`]),
-    ...(login === undefined
-      ? [
-          '  ▲ that store doesn’t use Kubernetes auth, but the bot does. `init vault` can enable Kubernetes auth without changing the store',
-        ]
-      : []),
-    ...(version === 'v1'
-      ? [
-          '  ✗ that mount is KV v1, but the bot requires KV v2. Enable versioning on the mount, or use another one',
-        ]
-      : []),
-  ];
+    others.length > 0 && `  ✓ other mounts in that Vault: ${others.join(', ')}`,
+    login === undefined &&
+      '  ▲ that store doesn’t use Kubernetes auth, but the bot does. `init vault` can enable Kubernetes auth without changing the store',
+    version === 'v1' &&
+      '  ✗ that mount is KV v1, but the bot requires KV v2. Enable versioning on the mount, or use another one',
+  ].filter((each) => each !== false);
 }
 
 export function describeVault(replicas: readonly VaultPod[], address: string): readonly string[] {
@@ -89,12 +75,9 @@ export function describeVault(replicas: readonly VaultPod[], address: string): r
   const sealed = replicas.filter(({ state }) => state === 'sealed').map(({ name }) => name);
   return [
     `  ${replicas.some(({ state }) => state === 'active') ? '✓' : '▲'} Vault runs as ${describeReplicas(replicas)}`,
-    ...(sealed.length > 0
-      ? [
-          `  ✗ ${sealed.join(', ')} ${plural(sealed.length, 'is', 'are')} sealed. You can still generate the manifests.`,
-        ]
-      : []),
-  ];
+    sealed.length > 0 &&
+      `  ✗ ${sealed.join(', ')} ${plural(sealed.length, 'is', 'are')} sealed. You can still generate the manifests.`,
+  ].filter((each) => each !== false);
 }
 
 function describeReplicas(replicas: readonly VaultPod[]): string {

@@ -78,26 +78,16 @@ function leakLines(leaks: ReturnedLeaks | undefined): readonly Text[] {
   );
   const total = values.length + more;
   return [
-    ...(total === 0
-      ? []
-      : [
-          `Vault has ${count(total, 'value')} that ${plural(total, 'was', 'were')} reported as leaked or revoked: ${names}. The to-do list has the next steps.`,
-        ]),
-    ...(problem === undefined
-      ? []
-      : [
-          `Couldn’t check whether ${total === 0 ? '' : 'other '}leaked or revoked values are back: ${problem}. Unless this clears, repeat the reports that you made after the snapshot.`,
-        ]),
-    ...(droppedUpTo === undefined
-      ? []
-      : [
-          [
-            'Chatelaine had no room for some reports up to ',
-            { time: droppedUpTo },
-            '. Repeat those that you made after the snapshot.',
-          ],
-        ]),
-  ];
+    total > 0 &&
+      `Vault has ${count(total, 'value')} that ${plural(total, 'was', 'were')} reported as leaked or revoked: ${names}. The to-do list has the next steps.`,
+    problem !== undefined &&
+      `Couldn’t check whether ${total === 0 ? '' : 'other '}leaked or revoked values are back: ${problem}. Unless this clears, repeat the reports that you made after the snapshot.`,
+    droppedUpTo !== undefined && [
+      'Chatelaine had no room for some reports up to ',
+      { time: droppedUpTo },
+      '. Repeat those that you made after the snapshot.',
+    ],
+  ].filter((each) => each !== false);
 }
 
 function describeLoss(loss: DataLoss): readonly Inline[] {

@@ -274,13 +274,10 @@ export function describeOmissions(target: VaultSetupTarget): readonly string[] {
     ...unread,
     `▲ Unlike the bot, the snapshot Job logs in at ${target.snapshots.login}/ in the root namespace. Unless its role exists, set up Kubernetes auth for this cluster there, and run:`,
     ...snapshotSettings(target).map(({ command }) => renderShellCommand(command)),
-    ...(target.vaultNamespace === undefined
-      ? [
-          `To use the bot’s auth mount instead, set the chart value snapshots.authMount to ${target.login}, and run this command again.`,
-        ]
-      : []),
+    target.vaultNamespace === undefined &&
+      `To use the bot’s auth mount instead, set the chart value snapshots.authMount to ${target.login}, and run this command again.`,
     '',
-  ];
+  ].filter((each) => each !== false);
 }
 
 export function requiredSettings(target: VaultSetupTarget): readonly RequiredSetting[] {

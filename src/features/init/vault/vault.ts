@@ -43,8 +43,6 @@ export async function setUpVault(options: VaultSetupOptions): Promise<VaultSetup
       'Run these commands as a Vault or OpenBao admin:',
       '',
       ...all.map(({ command }) => renderShellCommand(command)),
-    );
-    say(
       '',
       `If Kubernetes auth isn’t enabled at ${target.login}/ yet, run these commands first:`,
       '',

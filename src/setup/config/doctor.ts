@@ -199,6 +199,7 @@ function checkCoverage(
   { grants, clusters }: Configuration,
   readers: SecretReaders | undefined,
 ): readonly Finding[] {
+  if (readers === undefined) return [];
   const home = clusters.find(({ local }) => local)?.name ?? '';
   // Skip grants for other clusters, because `readers` knows only the ExternalSecrets of the bot's own cluster.
   const coversHome = (grant: Configuration['grants'][number]): boolean =>
@@ -207,12 +208,7 @@ function checkCoverage(
     if (!coversHome(grant)) return [];
     const { namespaces, paths, may } = grant;
     const isNarrow = !reachesEveryPath({ namespaces }) && namespaces.length > 0;
-    if (
-      readers === undefined ||
-      !isNarrow ||
-      !may.some((permission) => writePermissions.includes(permission))
-    )
-      return [];
+    if (!isNarrow || !may.some((permission) => writePermissions.includes(permission))) return [];
     const { secretSync, deployer } = readers;
     const read = secretSync
       .externalSecrets()

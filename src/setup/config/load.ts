@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { ChatelaineError } from '../../core/errors.ts';
 import { decodeText } from '../../core/formats/yaml.ts';
+import { count } from '../../core/text.ts';
 import type { Grant, Permission } from '../../engine/permissions/permissions.ts';
 import { checkFile, describeReadError } from './checked-file.ts';
 import { checkProblems } from './problems/checks.ts';
@@ -51,8 +52,9 @@ export function readConfiguration(
   environment: Environment = defaultEnvironment,
 ): LoadedConfiguration {
   const { loaded, faults } = checkConfiguration(text, environment);
-  if (loaded === undefined || faults.length > 0) throw invalid(path, faults);
-  return loaded;
+  if (loaded !== undefined && faults.length === 0) return loaded;
+  const problem = [count(faults.length, 'error'), ...faults].join('\n  ');
+  throw loadError(path, problem, 'See docs/configuration.md for all keys.');
 }
 
 /** The usable part of a configuration, with all its errors. */
@@ -166,27 +168,21 @@ function peopleProblems({ alerts, recovery, groups }: Configuration): readonly P
   ];
 }
 
-function invalid(path: string, faults: readonly string[]): ChatelaineError {
-  return new ChatelaineError({
-    code: 'config-invalid',
-    activity: `reading the configuration ${path}`,
-    problem: `${faults.length} error${faults.length === 1 ? '' : 's'}\n${faults.map((fault) => `  ${fault}`).join('\n')}`,
-    state: 'Chatelaine did not start.',
-    next: 'See docs/configuration.md for all keys.',
-  });
+function loadError(path: string, problem: string, next: string): ChatelaineError {
+  const activity = `reading the configuration ${path}`;
+  const state = 'Chatelaine did not start.';
+  return new ChatelaineError({ code: 'config-invalid', activity, problem, state, next });
 }
 
 function readText(path: string, { readFile }: Environment): string {
   try {
     return readFile(path);
   } catch (error) {
-    throw new ChatelaineError({
-      code: 'config-invalid',
-      activity: `reading the configuration ${path}`,
-      problem: describeReadError(error),
-      state: 'Chatelaine did not start.',
-      next: 'Specify the configuration file with --config FILE or CHATELAINE_CONFIG. See docs/configuration.md for an example.',
-    });
+    throw loadError(
+      path,
+      describeReadError(error),
+      'Specify the configuration file with --config FILE or CHATELAINE_CONFIG. See docs/configuration.md for an example.',
+    );
   }
 }
 

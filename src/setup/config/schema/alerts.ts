@@ -3,14 +3,14 @@
 import { z } from 'zod';
 import { Namespace, ResourceName } from '../../../core/names/names.ts';
 import { weekdays } from '../../../core/weekly-slot.ts';
-import { channelId, timeZone } from './fields.ts';
+import { channelId, hourOfDay, nonEmptyText, timeZone } from './fields.ts';
 
 export const AlertsSection = z.strictObject({
   channel: channelId.meta({
     description:
       'ID or URL of the Slack channel that receives alerts. The bot must be a member of the channel.',
   }),
-  mention: z.array(z.string().min(1)).max(50).default([]).meta({
+  mention: z.array(nonEmptyText).max(50).default([]).meta({
     description:
       'People to mention in the alert when Vault is down or the bot can’t log in, as Slack user IDs or names from `groups`. These are usually the people who hold the unseal keys.',
   }),
@@ -20,7 +20,7 @@ export const AlertsSection = z.strictObject({
   reminders: z
     .strictObject({
       day: z.enum(weekdays).default('monday').meta({ description: 'Day of the week' }),
-      hour: z.int().min(0).max(23).default(9).meta({ description: 'Hour at which the reminder is sent' }),
+      hour: hourOfDay.default(9).meta({ description: 'Hour at which the reminder is sent' }),
       zone: timeZone.meta({ description: 'Time zone for `day` and `hour`' }),
     })
     .prefault({})
@@ -30,7 +30,7 @@ export const AlertsSection = z.strictObject({
     }),
   autoRotation: z
     .strictObject({
-      from: z.int().min(0).max(23).default(2).meta({ description: 'Hour at which the window opens' }),
+      from: hourOfDay.default(2).meta({ description: 'Hour at which the window opens' }),
       to: z
         .int()
         .min(1)
@@ -74,7 +74,7 @@ export const RecoverySection = z.strictObject({
     })
     .prefault({})
     .meta({ description: 'Settings for monitoring the CronJob that takes Vault snapshots' }),
-  shareHolders: z.array(z.string().min(1)).max(50).default([]).meta({
+  shareHolders: z.array(nonEmptyText).max(50).default([]).meta({
     description:
       'People who hold the Vault unseal keys, as Slack user IDs or names from `groups`. Each person runs `/vault confirm shares` to confirm that they still have their key.',
   }),

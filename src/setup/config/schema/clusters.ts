@@ -2,30 +2,26 @@
 
 import { z } from 'zod';
 import { ClusterName, Namespace, VaultMount } from '../../../core/names/names.ts';
-import { url } from './fields.ts';
+import { nonEmptyText, url } from './fields.ts';
 import { GitopsOverrides } from './gitops.ts';
 import { VaultName } from './vault.ts';
 
 export const KubernetesSection = z
   .strictObject({
-    kubeconfig: z.string().min(1).optional().meta({
+    kubeconfig: nonEmptyText.optional().meta({
       description:
         'Path of a kubeconfig file. If neither this nor `server` is set, the bot uses its pod’s ServiceAccount.',
     }),
-    context: z.string().min(1).optional().meta({ description: 'Kubeconfig context to use' }),
+    context: nonEmptyText.optional().meta({ description: 'Kubeconfig context to use' }),
     server: url.optional().meta({
       description:
         'URL of the API server. To connect without a kubeconfig file, set both `server` and `tokenFile`.',
     }),
-    tokenFile: z.string().min(1).optional().meta({
+    tokenFile: nonEmptyText.optional().meta({
       description:
         'File that contains the token for authenticating to `server`. The bot reloads the file when it changes.',
     }),
-    caFile: z
-      .string()
-      .min(1)
-      .optional()
-      .meta({ description: 'CA certificate (PEM file) for the API server' }),
+    caFile: nonEmptyText.optional().meta({ description: 'CA certificate (PEM file) for the API server' }),
     namespace: Namespace.default('chatelaine' as Namespace).meta({
       description:
         'The bot’s namespace. The bot stores its locks and the progress of its operations in Kubernetes Lease objects in this namespace. No one else should have write access to these Leases.',
@@ -50,17 +46,15 @@ const ClusterEntry = z.strictObject({
   server: url
     .optional()
     .meta({ description: 'URL of a remote cluster’s API server. Use it with `tokenFile`.' }),
-  tokenFile: z.string().min(1).optional().meta({
+  tokenFile: nonEmptyText.optional().meta({
     description:
       'File that contains the token for authenticating to `server`. The bot reloads the file when it changes.',
   }),
-  caFile: z.string().min(1).optional().meta({ description: 'CA certificate (PEM file) for `server`' }),
-  kubeconfig: z
-    .string()
-    .min(1)
+  caFile: nonEmptyText.optional().meta({ description: 'CA certificate (PEM file) for `server`' }),
+  kubeconfig: nonEmptyText
     .optional()
     .meta({ description: 'Path of a kubeconfig file. This is an alternative to `server`.' }),
-  context: z.string().min(1).optional().meta({ description: 'Kubeconfig context to use' }),
+  context: nonEmptyText.optional().meta({ description: 'Kubeconfig context to use' }),
   vaults: z.array(VaultName).min(1).optional().meta({
     description:
       'Names of the Vault servers that this cluster reads from (default: the server configured under `vault`). To find out which Vault a secret store in this cluster uses, the bot compares the store’s URL with the URLs of these servers only.',

@@ -4,11 +4,17 @@ import { z } from 'zod';
 import { channelIdOf, channelIdOrLink, channelRequirement } from '../../../core/pasted-values.ts';
 import { isTimeZone } from '../../../core/time.ts';
 
+export const nonEmptyText = z.string().min(1);
+
+export const hourOfDay = z.int().min(0).max(23);
+
+export const portNumber = z.int().min(1).max(65535);
+
 /** Where to read a secret when it is needed. The secret is never in the configuration itself. */
 export const secretSource = z
   .union(
     [
-      z.strictObject({ file: z.string().min(1) }),
+      z.strictObject({ file: nonEmptyText }),
       z.strictObject({
         env: z.string().regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'is not a valid environment variable name'),
       }),
@@ -31,7 +37,7 @@ export const channelId = z
   .regex(channelIdOrLink, channelRequirement)
   .overwrite((text) => channelIdOf(text) ?? text);
 
-export const pattern = z.string().min(1).max(256);
+export const pattern = nonEmptyText.max(256);
 
 export const timeZone = z
   .string()

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { BranchName, GitLogin, RepositoryName } from '../../../core/names/git.ts';
 import { gitHostKinds } from '../../../core/ports/git-host.ts';
-import { secretSource, slackUserId, url } from './fields.ts';
+import { nonEmptyText, portNumber, secretSource, slackUserId, url } from './fields.ts';
 
 const numericId = z
   .union([z.int().min(0), z.string().regex(/^[0-9]{1,20}$/, 'must be a numeric ID')], {
@@ -25,7 +25,7 @@ export const Git = z
         'Type of Git host. Use `github` for GitHub or GitHub Enterprise Server, and `gitea` for Gitea or Forgejo.',
     }),
     address: url.default('https://github.com').meta({ description: 'Web URL of the Git host' }),
-    caFile: z.string().min(1).optional().meta({ description: 'CA certificate (PEM file) for the Git host' }),
+    caFile: nonEmptyText.optional().meta({ description: 'CA certificate (PEM file) for the Git host' }),
     repository: RepositoryName.meta({ description: 'The cluster’s GitOps repository, as `owner/name`' }),
     base: BranchName.default('main' as BranchName).meta({
       description: 'Branch that the cluster is deployed from. Pull requests target this branch.',
@@ -88,7 +88,7 @@ export const Git = z
     }),
     webhook: z
       .strictObject({
-        port: z.int().min(1).max(65535).default(8082).meta({
+        port: portNumber.default(8082).meta({
           description: 'Dedicated port for the webhook. Expose it with an Ingress. The path is `/webhook`.',
         }),
         secret: secretSource.meta({

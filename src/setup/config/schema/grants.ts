@@ -7,7 +7,7 @@ import {
   permissionPresets,
   renamedPermissions,
 } from '../../../engine/permissions/permissions.ts';
-import { pattern } from './fields.ts';
+import { nonEmptyText, pattern } from './fields.ts';
 
 /**
  * A namespace name with `*` wildcards. Characters that no namespace can contain are rejected, because such a pattern
@@ -44,7 +44,7 @@ const GrantedPermissions = z
 >;
 
 export const GrantSection = z.strictObject({
-  to: z.array(z.string().min(1)).min(1).meta({
+  to: z.array(nonEmptyText).min(1).meta({
     description:
       'Who gets the permissions. Each item is a name from `groups`, a Slack user ID, `*` (all full members of the Slack workspace), `terminal` (the CLI) or `agent` (coding agents).',
   }),

@@ -1,7 +1,7 @@
 /** The `slack` section of the configuration. */
 
 import { z } from 'zod';
-import { secretSource, timeZone, url } from './fields.ts';
+import { hourOfDay, portNumber, secretSource, timeZone, url } from './fields.ts';
 
 const slashName = z
   .string()
@@ -20,7 +20,7 @@ export const SlackSection = z
     signingSecret: secretSource
       .optional()
       .meta({ description: 'Slack signing secret. Required in `http` mode.' }),
-    port: z.int().min(1).max(65535).default(3000).meta({ description: 'Port to listen on in `http` mode' }),
+    port: portNumber.default(3000).meta({ description: 'Port to listen on in `http` mode' }),
     commands: z
       .strictObject({
         secret: slashName.default('/secret').meta({ description: 'Slash command for managing secrets' }),
@@ -33,12 +33,8 @@ export const SlackSection = z
       }),
     quietHours: z
       .strictObject({
-        from: z.int().min(0).max(23).meta({ description: 'Hour at which quiet hours start' }),
-        to: z
-          .int()
-          .min(0)
-          .max(23)
-          .meta({ description: 'Hour at which quiet hours end, which may be on the next day' }),
+        from: hourOfDay.meta({ description: 'Hour at which quiet hours start' }),
+        to: hourOfDay.meta({ description: 'Hour at which quiet hours end, which may be on the next day' }),
         zone: timeZone.meta({ description: 'Time zone for `from` and `to`' }),
       })
       .refine(({ from, to }) => from !== to, 'must have different hours for from and to')

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { ClusterName, RoleName, VaultMount } from '../../../core/names/names.ts';
 import { selectsVaultNamespace, withoutVaultUiPath } from '../../../core/pasted-values.ts';
-import { slackUserId, url } from './fields.ts';
+import { nonEmptyText, slackUserId, url } from './fields.ts';
 
 /** Accepts a URL copied from Vault's web UI. */
 const vaultUrl = url
@@ -31,11 +31,7 @@ export const VaultSection = z.strictObject({
     description:
       'Other URLs that your SecretStores and ClusterSecretStores use to reach this Vault. The bot needs these URLs to recognise which stores read from this Vault. For example, if `address` is an external URL, add the URL of the in-cluster Service here.',
   }),
-  namespace: z
-    .string()
-    .min(1)
-    .optional()
-    .meta({ description: 'Vault namespace (OpenBao or Vault Enterprise)' }),
+  namespace: nonEmptyText.optional().meta({ description: 'Vault namespace (OpenBao or Vault Enterprise)' }),
   mount: VaultMount.default('kv' as VaultMount).meta({
     description: 'Mount path of the KV v2 secrets engine',
   }),
@@ -46,33 +42,26 @@ export const VaultSection = z.strictObject({
     description:
       'Maps Slack user IDs to Vault usernames. List everyone who uses `/secret lease`, the command for requesting temporary credentials.',
   }),
-  caFile: z.string().min(1).optional().meta({ description: 'CA certificate (PEM file) for Vault' }),
+  caFile: nonEmptyText.optional().meta({ description: 'CA certificate (PEM file) for Vault' }),
   auth: z
     .union(
       [
         z.strictObject({
           kubernetes: z.strictObject({
-            mount: z
-              .string()
-              .min(1)
+            mount: nonEmptyText
               .default('kubernetes')
               .meta({ description: 'Mount path of the Kubernetes auth method' }),
-            role: z
-              .string()
-              .min(1)
+            role: nonEmptyText
               .default('chatelaine')
               .meta({ description: 'Vault role that the bot logs in with' }),
-            tokenFile: z.string().min(1).default('/var/run/secrets/vault/token').meta({
+            tokenFile: nonEmptyText.default('/var/run/secrets/vault/token').meta({
               description:
                 'File that contains a ServiceAccount token with the audience that Vault expects. The file is read again for each login.',
             }),
           }),
         }),
         z.strictObject({
-          tokenFile: z
-            .string()
-            .min(1)
-            .meta({ description: 'File that contains a Vault token, for development' }),
+          tokenFile: nonEmptyText.meta({ description: 'File that contains a Vault token, for development' }),
         }),
       ],
       {
@@ -87,7 +76,7 @@ export const VaultSection = z.strictObject({
   replicas: z
     .array(
       z.strictObject({
-        name: z.string().min(1).max(63).meta({ description: 'Name of the node, as shown in messages' }),
+        name: nonEmptyText.max(63).meta({ description: 'Name of the node, as shown in messages' }),
         address: vaultUrl.meta({ description: 'URL of this node' }),
       }),
     )

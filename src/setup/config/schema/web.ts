@@ -1,7 +1,7 @@
 /** The `web` section of the configuration. */
 
 import { z } from 'zod';
-import { url } from './fields.ts';
+import { portNumber, url } from './fields.ts';
 
 /**
  * The URL of the one-time page. Threats: values are sent unencrypted, or an Ingress rewrites the page's path and
@@ -15,14 +15,12 @@ const publicUrl = url
   .refine((text) => !URL.canParse(text) || new URL(text).pathname === '/', 'must be a URL without a path')
   .refine((text) => !/[?#]/.test(text), 'must be a URL without a path');
 
-const port = z.int().min(1).max(65535);
-
 export const Web = z
   .strictObject({
-    port: port.meta({ description: 'Port for health checks. Don’t expose it outside the cluster.' }),
+    port: portNumber.meta({ description: 'Port for health checks. Don’t expose it outside the cluster.' }),
     page: z
       .strictObject({
-        port: port
+        port: portNumber
           .default(8081)
           .meta({ description: 'Dedicated port for the page. Expose it with an Ingress.' }),
         publicUrl: publicUrl.meta({
@@ -37,7 +35,7 @@ export const Web = z
       }),
     metrics: z
       .strictObject({
-        port: port.default(8083).meta({
+        port: portNumber.default(8083).meta({
           description:
             'Dedicated port for metrics. Only Prometheus should be able to reach it. The path is `/metrics`.',
         }),

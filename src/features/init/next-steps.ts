@@ -2,13 +2,12 @@
 
 import { plainText } from '../../core/cards/card.ts';
 import { count } from '../../core/text.ts';
-import type { PackagedFiles } from '../../interfaces/terminal/packaged-files.ts';
 import { sanitise } from '../../interfaces/terminal/render-card.ts';
 import { checkApprovers } from '../../setup/config/doctor.ts';
 import type { Configuration } from '../../setup/config/schema/schema.ts';
 import { installedCli, tokensSecretName } from '../../setup/release.ts';
 import { type Chart, isFluxBefore, skipsVerification } from './chart-source.ts';
-import { type Checkout, saveUntracked } from './checkout.ts';
+import { saveUntracked } from './checkout.ts';
 import type { Prompt } from './interview/prompt.ts';
 import { layOutLastScreen } from './last-screen.ts';
 import { describeRecorded } from './not-secret.ts';

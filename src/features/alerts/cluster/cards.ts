@@ -3,7 +3,7 @@
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card } from '../../../core/cards/card.ts';
 import { describeDuration } from '../../../core/time.ts';
-import { duplicateCard, lateLine } from '../cards.ts';
+import { lateLine } from '../cards.ts';
 import type { ClusterIncident } from './incidents.ts';
 
 export const doctorAction: Action = { label: 'Run checks', command: botCommand('vault doctor') };

@@ -13,7 +13,7 @@ import { listInProse } from '../../../core/text.ts';
 import { describeDuration } from '../../../core/time.ts';
 import { aboutVault } from '../../../workflows/health/named-vault.ts';
 import { expiryLine } from '../../../workflows/health/wording.ts';
-import { duplicateCard, lateLine, listFailingAction, vaultStatusAction } from '../cards.ts';
+import { lateLine, listFailingAction, vaultStatusAction } from '../cards.ts';
 import type { BrokenLink, LinkIncident } from './incidents.ts';
 
 /** Vault's status says nothing about External Secrets or the bot's watches. */

@@ -5,7 +5,7 @@ import type { Action, Card, Text } from '../../../core/cards/card.ts';
 import { shell } from '../../../core/cards/shell-command.ts';
 import { resumeCommand } from '../../../core/ports/cluster.ts';
 import { describeDuration } from '../../../core/time.ts';
-import { duplicateCard, lateLine } from '../cards.ts';
+import { lateLine } from '../cards.ts';
 import { SnapshotIncident, SnapshotProblem, type SnapshotRules } from './incidents.ts';
 
 /**

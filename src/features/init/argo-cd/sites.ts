@@ -13,14 +13,7 @@ import { textOf, valueAt } from '../../../repository/yaml.ts';
 import { isSharedNamespace, releaseName } from '../../../setup/release.ts';
 import type { Release } from '../chart-source.ts';
 import { listAbove, newKustomization } from '../flux/plan.ts';
-import {
-  foldersAbove,
-  isApplication,
-  isUnder,
-  isWorkload,
-  objectsInFile,
-  objectsOfKind,
-} from '../site/applied.ts';
+import { foldersAbove, isApplication, isUnder, isWorkload, objectsOfKind } from '../site/applied.ts';
 import { appDirectoryPattern, declarationPattern, fillPattern } from '../site/path-patterns.ts';
 import { ranks, type Site, type SiteContext, type SitePlan } from '../site/site.ts';
 import { type ClassifiedUnit, isInfrastructure } from '../site/unit-roles.ts';

@@ -46,6 +46,8 @@ export type GitCredentials =
   | { readonly token: () => string }
   | { readonly app: GitApp; readonly privateKey: () => string };
 
+type Values = ReadonlyMap<KeyName, SecretValue>;
+
 const secretKey = (name: string): KeyName => name as KeyName;
 
 export function askVaultAddress(prompt: Prompt): Promise<string> {
@@ -86,7 +88,7 @@ const slackAppsUrl = 'https://api.slack.com/apps';
 
 interface SlackAnswers {
   readonly people: readonly Person[];
-  readonly values: Tokens;
+  readonly values: Values;
 }
 
 /** The result when the user skips the Slack tokens. */
@@ -208,7 +210,7 @@ export async function askGitHost(prompt: Prompt, remote: GitRemote): Promise<Git
 
 interface GitAnswers {
   readonly app?: GitApp;
-  readonly values: Tokens;
+  readonly values: Values;
   readonly plan: GitPlanFeatures;
 }
 

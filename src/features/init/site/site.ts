@@ -3,8 +3,7 @@
 import type { Namespace } from '../../../core/names/names.ts';
 import type { DeployUnit, GitBranch } from '../../../core/ports/deployer.ts';
 import type { ClusterSurvey } from '../../../core/ports/survey.ts';
-import type { PlainMap } from '../../../repository/yaml.ts';
-import type { Chart, Release } from '../chart-source.ts';
+import type { Release } from '../chart-source.ts';
 import type { Checkout, NewFile } from '../checkout.ts';
 import type { ClassifiedUnit } from './unit-roles.ts';
 

@@ -2,7 +2,7 @@
 
 import type { ClusterSurvey, Labels, VaultBarrier, VaultClient } from '../../../core/ports/survey.ts';
 import { listInProse } from '../../../core/text.ts';
-import { isRecord, type PlainMap, recordAt } from '../../../repository/yaml.ts';
+import { type PlainMap, recordAt } from '../../../repository/yaml.ts';
 import { allVaults } from '../../../setup/config/fleet-layout.ts';
 import type { Configuration } from '../../../setup/config/schema/schema.ts';
 import { namespaceLabels, releaseName } from '../../../setup/release.ts';

@@ -2,9 +2,7 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import { isKnownError } from '../../../core/errors.ts';
-import type { Namespace } from '../../../core/names/names.ts';
 import { count } from '../../../core/text.ts';
-import type { PlainMap } from '../../../repository/yaml.ts';
 import type { Configuration } from '../../../setup/config/schema/schema.ts';
 import type { Prompt } from '../interview/prompt.ts';
 import type { KeyLocations } from '../not-secret.ts';

@@ -19,6 +19,7 @@ import { parseCommand } from '../../../../src/interfaces/dispatcher/arguments/pa
 import { unrecordedWrites } from '../../../../src/keys/catalog/unrecorded-writes.ts';
 import { leakMemory } from '../../../../src/keys/records/leak-memory.ts';
 import { readConfiguration } from '../../../../src/setup/config/load.ts';
+import { restartRecord } from '../../../../src/workflows/health/restarts.ts';
 import { dataConfirmation } from '../../../../src/workflows/lost-data/open-losses.ts';
 import { monthlyThread } from '../../../../src/workflows/rotation/schedule/monthly-thread.ts';
 import { scheduleProblems } from '../../../../src/workflows/rotation/schedule/reported.ts';
@@ -141,7 +142,7 @@ export function collectRecordFormats(): { formats: ReadonlyMap<string, RecordFor
   };
 }
 
-/** The records that only a scheduled rotation, a seal, a data loss, a stuck pod or a leak in Vault writes. A release has their schemas, but no sample. */
+/** The records that only a scheduled rotation, a seal, a restart, a data loss, a stuck pod or a leak in Vault writes. A release has their schemas, but no sample. */
 export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
   return new Map([
     [dataConfirmation.name, formatOf(dataConfirmation)],
@@ -150,6 +151,7 @@ export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
     [newInstallations.name, formatOf(newInstallations)],
     [monthlyThread.name, formatOf(monthlyThread)],
     [referenceRecord.name, formatOf(referenceRecord)],
+    [restartRecord.name, formatOf(restartRecord)],
     [scheduleProblems.name, formatOf(scheduleProblems)],
     [unrecordedWrites.name, formatOf(unrecordedWrites)],
   ]);

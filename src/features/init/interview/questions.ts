@@ -17,7 +17,6 @@ import type { SecretValue } from '../../../core/secret-value.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
 import { isCommit } from '../chart-source.ts';
 import type { GitApp, GitBase, GitRemote } from '../configuration.ts';
-import type { Tokens } from '../tokens/storage.ts';
 import type { Checked, Prompt } from './prompt.ts';
 import { slackAppLink } from './slack-app.ts';
 

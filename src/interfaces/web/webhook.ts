@@ -39,7 +39,10 @@ export async function serveWebhooks(port: number, receiver: WebhookReceiver): Pr
   const server = createServer(
     { maxHeaderSize: 16 * 1024, connectionsCheckingInterval: 1_000, requestTimeout: 10_000 },
     (request, response) => {
-      void handle(request).then((status) => respond(response, status));
+      // The webhook's secret may have become unreadable, and anyone can send a request.
+      void handle(request)
+        .catch(() => 500)
+        .then((status) => respond(response, status));
     },
   );
   server.headersTimeout = 5_000;

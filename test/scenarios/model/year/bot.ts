@@ -104,6 +104,7 @@ export function startBot({ vault, cluster, leases, jobs, worker, channel, errors
       threads: channel,
       cards: channel,
       isConnected: () => true,
+      checkConnections: async () => undefined,
       checkMember: async () => admin,
       refreshHomes: async () => undefined,
     },

@@ -1,6 +1,6 @@
 /** One app, every route by which it can change, and the situations that the gate has to notice. */
 
-import { onTestFinished } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
 import type { Card } from '../../../../src/core/cards/card.ts';
 import { SecretValue } from '../../../../src/core/secret-value.ts';
 import { dataRecord } from '../../../../src/workflows/lost-data/record.ts';
@@ -183,6 +183,8 @@ export const situations = {
     await proposer.ask(`secret new media/jellyseerr ${key}`);
     const [{ record }] = await proposer.proposals.list(call);
     await harness.proposals.keep({ ...record, id: 'abcdef12', path: app }, call);
+    if (harness.gitHost.proposals().length === 0)
+      vi.spyOn(harness.gitHost, 'proposal').mockImplementation((number) => proposer.gitHost.proposal(number));
   },
   lostData: ({ harness }: World) => openLoss(harness),
   unreadableLosses: ({ leases }: World) => failListsOf(leases, dataRecord),

@@ -8,7 +8,7 @@ import type { Gitea } from '../../servers/gitea.ts';
 import type { Platform } from '../platform.ts';
 
 /** The commit of the release that the test upgrades from. */
-export const previousCommit = '58d94e84';
+export const previousCommit = 'b7783793';
 
 /** The answers to `init` that select a release. */
 export interface Release {

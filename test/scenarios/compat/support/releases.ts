@@ -5,6 +5,7 @@ import type { KubeObject } from '../../../../playground/kubernetes/api/kube-obje
 import type { Block } from '../../../../playground/slack/shapes.ts';
 import { sample } from '../../../support/sample.ts';
 import type { JsonSchema } from './json-schema.ts';
+import { expandSample } from './shared-parts.ts';
 
 /** By environment variable. */
 export type SigningKeys = Readonly<Record<'SIGNING_KEYS' | 'TERMINAL_KEYS' | 'AGENT_KEYS', string>>;
@@ -136,7 +137,8 @@ export const releasesDirectory = join(import.meta.dirname, '..', 'releases');
 export function openRelease(name: string, directory = join(releasesDirectory, name)): Release {
   const text = (path: string): string => readFileSync(join(directory, path), 'utf8');
   const has = (sample: string): boolean => existsSync(join(directory, `${sample}.json`));
-  return { name, directory, has, text, read: (sample) => JSON.parse(text(`${sample}.json`)) as never };
+  const read = (sample: string): never => expandSample(JSON.parse(text(`${sample}.json`))) as never;
+  return { name, directory, has, text, read };
 }
 
 /** Oldest first. */

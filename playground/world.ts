@@ -40,6 +40,7 @@ export interface WorldOptions extends Pick<KubernetesOptions, 'runWorker'> {
   /** Default: the homelab's repository, laid out for the deployer. */
   readonly gitSeed?: GitHostSeed;
   readonly vaultRelease?: Release;
+  readonly vaultClusterId?: string;
   readonly slackSeed?: SlackSeed;
   readonly slackClock?: SlackClock;
   readonly timing?: Partial<Timing>;
@@ -81,6 +82,7 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
   const cluster: { kubernetes?: KubernetesStandIn } = {};
   const vault = await startVault({
     release: options.vaultRelease,
+    clusterId: options.vaultClusterId,
     ...common,
     seed: options.vaultSeed ?? homelab,
     otherMounts: options.otherMounts,

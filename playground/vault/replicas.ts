@@ -31,14 +31,20 @@ export class Replicas {
   /** The unseal keys, which are generated at startup. */
   readonly unsealKeys: readonly string[];
   readonly #clusterName = `vault-cluster-${randomBytes(4).toString('hex')}`;
-  readonly #clusterId = randomUUID();
+  readonly #clusterId: string;
   readonly #addressOf: (name: string) => string;
   #active: string | undefined;
   /** Standbys keep reporting the last leader that they knew. */
   #lastActive: string;
   #activeSince = new Date();
 
-  constructor(count: number, addressOf: (name: string) => string, release = defaultRelease) {
+  constructor(
+    count: number,
+    addressOf: (name: string) => string,
+    release = defaultRelease,
+    clusterId: string = randomUUID(),
+  ) {
+    this.#clusterId = clusterId;
     this.release = release;
     this.all = Array.from({ length: count }, (_, index) => ({
       name: `vault-${index}`,

@@ -27,6 +27,7 @@ import { type Token, Tokens } from './tokens.ts';
 interface ServerOptions {
   readonly now: () => number;
   readonly release?: Release | undefined;
+  readonly clusterId?: string | undefined;
   readonly faults: VaultFaults;
   readonly reviewToken: ReviewToken;
   readonly addressOf: (name: string) => string;
@@ -74,7 +75,10 @@ export class VaultServer {
   readonly #settings = new Map<string, Readonly<Record<string, unknown>>>();
   readonly #now: () => number;
 
-  constructor(count: number, { now, faults, reviewToken, addressOf, release, otherMounts }: ServerOptions) {
+  constructor(
+    count: number,
+    { now, faults, reviewToken, addressOf, release, clusterId, otherMounts }: ServerOptions,
+  ) {
     this.faults = faults;
     this.#now = now;
     this.store = new KvStore(now);
@@ -88,7 +92,7 @@ export class VaultServer {
     this.database = new DatabaseEngine(faults, now);
     this.access = new AccessLogins(now);
     this.tokens = new Tokens(now);
-    this.replicas = new Replicas(count, addressOf, release);
+    this.replicas = new Replicas(count, addressOf, release, clusterId);
     this.#auth = { tokens: this.tokens, roles: new Map(roles), reviewToken };
     this.rootToken = this.tokens.create({ policies: ['root'], ttl: 0, displayName: 'root' }).id;
   }

@@ -29,6 +29,8 @@ export interface VaultStandInOptions extends StandInOptions {
   readonly now?: () => number;
   /** The server to imitate. Default: OpenBao. */
   readonly release?: Release | undefined;
+  /** Default: a random one. */
+  readonly clusterId?: string | undefined;
 }
 
 export interface VaultStandIn {
@@ -82,7 +84,7 @@ export interface VaultStandIn {
 export async function startVault(options: VaultStandInOptions = {}): Promise<VaultStandIn> {
   const {
     replicas: count = 3,
-    now = Date.now,
+    now = () => Date.now(),
     seed = [],
     otherMounts = {},
     port,
@@ -104,6 +106,7 @@ export async function startVault(options: VaultStandInOptions = {}): Promise<Vau
   const server = new VaultServer(count, {
     now,
     release,
+    clusterId: options.clusterId,
     faults,
     reviewToken: options.reviewToken ?? (() => Promise.resolve(undefined)),
     addressOf: (name) => addresses.get(name) ?? '',

@@ -19,6 +19,7 @@ const capturedSeparately = [
   'holds-and-answers',
   'first-values-and-restores',
   'gate-and-unread-paths',
+  'receipts-and-references',
 ].map((name) => `stored/${name}.json`);
 
 test('the current code can be frozen, and every line of every release does what it did', async ({

@@ -69,7 +69,7 @@ describe.each(releases)('release $name', (release) => {
   });
 });
 
-describe('the samples of eeadc3e7, v0.6.0 and v0.7.0 that a freeze doesn’t record', () => {
+describe('the samples of eeadc3e7 and v0.6.0 to v0.8.0 that a freeze doesn’t record', () => {
   const { evidence, promises, incidents, edit } = JSON.parse(
     openRelease('eeadc3e7').text('stored/states-and-incidents.json'),
   );
@@ -79,6 +79,7 @@ describe('the samples of eeadc3e7, v0.6.0 and v0.7.0 that a freeze doesn’t rec
   const { young, unread, placeholder, write, answers, erased, copy, from } = JSON.parse(
     openRelease('v0.7.0').text('stored/gate-and-unread-paths.json'),
   );
+  const receipts = JSON.parse(openRelease('v0.8.0').text('stored/receipts-and-references.json'));
 
   test.each([
     ...incidents.leases,
@@ -86,6 +87,10 @@ describe('the samples of eeadc3e7, v0.6.0 and v0.7.0 that a freeze doesn’t rec
     ...['memory', 'loss', 'ended', 'confirmation'].map((name) => restore[name]),
     ...[young, unread, write, answers, erased, copy, from].map(({ lease }) => lease),
     ...[copy, from].map((sample) => sample.offer),
+    ...['line', 'question', 'generate', 'copy', 'from'].map((name) => receipts[name].wait.lease),
+    receipts.question.answer,
+    receipts.stuck.lease,
+    receipts.choices.offer,
   ])('$metadata.name parses without loss', async (lease) => {
     const format = await formatOf(roleOf(lease));
     const keys = { ...signingKeys, AGENT_KEYS: 'unused' };

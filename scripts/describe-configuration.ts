@@ -109,7 +109,9 @@ function keyLists(): string {
       .toReversed()
       .map((key) => [meaningOf(key), key]),
   );
-  const firstOf = (key: Key): Key => firsts.get(meaningOf(key)) ?? key;
+  const overriddenBy = (key: Key): Key | undefined =>
+    keys.find(({ path }) => path.startsWith('gitops.') && key.path === `clusters[].${path}`);
+  const firstOf = (key: Key): Key => overriddenBy(key) ?? firsts.get(meaningOf(key)) ?? key;
   const repeats = keys.filter((key) => firstOf(key) !== key);
   const shown = keys.filter(
     (key) => !repeats.some(({ path }) => parentOf(key).replace(/\[\]$/, '') === path),

@@ -1,4 +1,4 @@
-/** Generates docs/gate.md from the gate's rules. */
+/** Generates the table of the gate's rules. */
 
 import { exemptEffects } from '../src/core/permit.ts';
 import type { ChangeRoute } from '../src/engine/gate.ts';
@@ -7,21 +7,21 @@ import { exceptions, type FindingCode, type GateGuard, rules } from '../src/work
 const findings: Readonly<Record<FindingCode, string>> = {
   'encryption-key-lost': 'A Secret has the last copy of what may be an encryption key',
   'generated-over-running':
-    'Generated values would replace those of [an app that moves in](first-values.md#an-app-that-moves-in), or those that only its pods still have',
+    'Generated values would replace those of [an app that moves in](../../../docs/first-values.md#an-app-that-moves-in), or those that only its pods still have',
   'running-values': 'Entered values would replace them',
   'replaced-secret': 'The app’s pods run with a Secret that their replacements won’t get',
   'value-lost': 'A Secret has the last copy of another value that Vault has lost',
-  'data-lost': 'Vault may have [lost data](runbooks/restore.md)',
+  'data-lost': 'Vault may have [lost data](../../../docs/runbooks/restore.md)',
   'restarts-last-copies':
-    'The pods to restart [may have the only copy](runbooks/restore.md#secrets-that-have-already-synced) of a value',
+    'The pods to restart [may have the only copy](../../../docs/runbooks/restore.md#secrets-that-have-already-synced) of a value',
   'restarts-moving-app': 'The pods to restart run with a Secret whose values aren’t in Vault yet',
   'removed-key':
-    'An app would restart without a [removed encryption key](special-cases.md#removed-encryption-keys)',
+    'An app would restart without a [removed encryption key](../../../docs/special-cases.md#removed-encryption-keys)',
   'drops-version':
-    'An added key would push out an [old encryption key](special-cases.md#old-encryption-keys), or the last version that worked',
+    'An added key would push out an [old encryption key](../../../docs/special-cases.md#old-encryption-keys), or the last version that worked',
   'removed-other-key': 'An app would restart without another removed key',
   'key-not-delivered':
-    'A workload that is restarted, or whose Secret changes, [lacks a key](verification.md#keys-that-a-workload-needs). The schedule skips that rotation.',
+    'A workload that is restarted, or whose Secret changes, [lacks a key](../../../docs/verification.md#keys-that-a-workload-needs). The schedule skips that rotation.',
   'keys-unchecked':
     'The bot couldn’t check for that. The schedule waits out a Vault outage, but not a denial.',
   'last-copies-unchecked': 'The bot couldn’t check for lost values',
@@ -33,7 +33,7 @@ const findings: Readonly<Record<FindingCode, string>> = {
   'secret-without-workload': 'No workload refers to the Secret of such an ExternalSecret',
   'pods-unlisted': 'The pods of such an ExternalSecret can’t be listed',
   'young-mount':
-    'First values are generated in a mount with [no value older than a week](first-values.md#a-new-or-rebuilt-vault)',
+    'First values are generated in a mount with [no value older than a week](../../../docs/first-values.md#a-new-or-rebuilt-vault)',
   'mount-age-unknown': 'The ages in that mount can’t all be read',
   'old-data': 'A missing encryption key or database password would be generated',
 };
@@ -85,9 +85,9 @@ export function gatePage(): string {
   const outside = Object.values(exemptEffects).map(
     ({ what, because }) => `| ${what} | Skips the gate | ${because} |`,
   );
-  return `# What the bot checks before a change
+  return `# The gate’s rules
 
-Every write, deletion, sync and restart passes one gate: for its plan, and again just before it happens. It always needs a [grant](permissions.md), no [freeze](freezes.md),
+Every write, deletion, sync and restart passes one gate: for its plan, and again just before it happens. It always needs a [grant](../../../docs/permissions.md), no [freeze](../../../docs/freezes.md),
 and no pull request that is waiting to approve the same new key.
 
 **Slack asks about everything in this table,** unless you type \`--confirm\`. A button only answers what its message showed. The last column is for the schedule, and

@@ -6,6 +6,10 @@ import { planActions } from '../src/core/plan.ts';
 import { resultVersion } from '../src/core/result/format.ts';
 import { CommandResult } from '../src/core/result/schema.ts';
 
+const actionMeanings = Object.entries(planActions)
+  .map(([name, { meaning }]) => `\`${name}\`: ${meaning}.`)
+  .join('\n');
+
 /**
  * Returns the JSON schema of the `result` object. The schema allows unknown fields, because a release may add fields
  * without changing `result.version`.
@@ -15,6 +19,8 @@ export function resultSchema(): object {
     override({ jsonSchema }) {
       delete jsonSchema.additionalProperties;
       delete jsonSchema.readOnly;
+      if (jsonSchema.enum?.join() === Object.keys(planActions).join())
+        jsonSchema.description = actionMeanings;
     },
   });
   return { ...schema, title: 'The result object of Chatelaine’s JSON output' };
@@ -95,7 +101,7 @@ Three commands can return a non-zero exit code even though their outcome is \`an
 
 - \`vault status\` exits with 1 if Vault is unavailable.
 - \`secret status\` exits with 1 if a workload is failing. If a [deleted ExternalSecret](removing-secrets.md#paths-that-nothing-reads) may still be needed, its outcome is \`failed\`.
-- \`doctor\`, which checks your installation, exits with 1 if it finds an error, and with 3 if it finds only warnings.
+- \`doctor\` exits with 1 if it finds an error, and with 3 if it finds only warnings.
 
 If a workload only has an old value, \`secret status\` exits with 0 by default. To detect old values, check \`result.upToDate\`.
 
@@ -116,13 +122,7 @@ The \`state\` field of an ExternalSecret, workload or database user tells you wh
 
 ## Plan actions
 
-With \`--dry-run\`, every command that changes something returns \`plan\`. Each of its steps has one of these actions.
-
-| \`action\` | Meaning |
-|---|---|
-${Object.entries(planActions)
-  .map(([name, { meaning }]) => `| \`${name}\` | ${meaning}. |`)
-  .join('\n')}
+With \`--dry-run\`, every command that changes something returns \`plan\`. The schema explains the \`action\` of each step.
 
 ## Fields by command
 
@@ -131,7 +131,7 @@ ${Object.entries(planActions)
 | \`secret rotate\`, \`secret set\`, \`secret undo\` | \`secret\`, \`paths\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\` |
 | \`secret rotate\` or \`secret undo\` for a Vault database role | The same fields as in the previous row, with \`roles\` instead of \`paths\` |
 | \`secret rotate\` or \`secret status\` for a certificate | \`certificate\` |
-| \`secret rotate\` for several secrets, or \`secret leaked\` (which rotates secrets after a leak) | \`batch\` |
+| \`secret rotate\` for several secrets, or \`secret leaked\` | \`batch\` |
 | \`secret sync\` | \`secret\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\`. Workloads that were already up to date are not listed. |
 | \`secret status\` | \`secret\`, \`upToDate\`, \`todo\`, \`paths\`, \`roles\`, \`externalSecrets\`, \`workloads\` |
 | \`secret uses\` | \`secret\`, \`paths\`, \`roles\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\`. The entries have no \`state\` field. |
@@ -166,12 +166,7 @@ If a command can't read or verify some of the data that it needs, the \`unchecke
 
 ## Without a signing key
 
-The bot signs the state that it stores in the cluster, so that the state can't be forged. To sign or verify this state, the CLI needs a
-[signing key](upgrading.md#signing-keys), which you configure in \`signing.terminalKeys\`. If no key is configured:
-
-- Read-only commands still work, but can't verify the data for \`freezes\`, \`proposals\`, \`role-policies\` or \`confirmations\`. Both the human-readable message and
-  the \`unchecked\` field tell you which data wasn't checked.
-- All other commands fail with the error code \`config-invalid\`, and change nothing.
+If a configured CLI has no [signing key](upgrading.md#signing-keys) in \`signing.terminalKeys\`, read-only commands list the records that they can't verify in \`unchecked\`. All other commands fail with \`config-invalid\`, and change nothing.
 
 ## Error codes
 

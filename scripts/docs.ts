@@ -6,7 +6,7 @@ import { chartSchema } from './describe-chart.ts';
 import { commandsPage } from './describe-commands.ts';
 import { configurationPage, configurationSchema, exampleConfiguration } from './describe-configuration.ts';
 import { gatePage } from './describe-gate.ts';
-import { limitsPage } from './describe-limits.ts';
+import { internalLimitsPage, limitsPage } from './describe-limits.ts';
 import { loginTypesPage } from './describe-login-types.ts';
 import { metricsPage } from './describe-metrics.ts';
 import { resultPage, resultSchema } from './describe-result.ts';
@@ -18,7 +18,6 @@ export function documents(): Readonly<Record<string, string>> {
   return {
     'docs/commands.md': commandsPage(),
     'docs/configuration.md': configurationPage(),
-    'docs/gate.md': gatePage(),
     'docs/json-output.md': resultPage(),
     'docs/reference/result.schema.json': `${JSON.stringify(resultSchema(), undefined, 2)}\n`,
     'docs/limits.md': limitsPage(),
@@ -28,6 +27,8 @@ export function documents(): Readonly<Record<string, string>> {
     'docs/reference/chatelaine.example.yaml': exampleConfiguration(),
     'docs/reference/chatelaine.schema.json': `${JSON.stringify(configurationSchema(), undefined, 2)}\n`,
     'manifests/chart/values.schema.json': `${JSON.stringify(chartSchema(), undefined, 2)}\n`,
+    'src/LIMITS.md': internalLimitsPage(),
+    'src/workflows/gate/RULES.md': gatePage(),
     ...stampedManifests(),
   };
 }

@@ -1,4 +1,4 @@
-/** Describes a line of `chatelaine write`, which the bot prints and the CLI reads. docs/entering-values.md has its syntax. */
+/** Describes a line of `chatelaine write`, which the bot prints and the CLI reads. ../README.md has its syntax. */
 
 import type { Namespace, ResourceName, VaultMount, VaultPath } from '../../core/names/names.ts';
 import type { KeyChoice } from '../../keys/selection/nested.ts';

@@ -18,6 +18,7 @@ export const movedPages: ReadonlyMap<string, string> = new Map([
   ['internals.md', 'src/INTERNALS.md'],
   ['inventory.md', 'docs/review.md'],
   ['migrating-records.md', 'docs/upgrading.md#migrating-old-records'],
+  ['older-releases.md', 'CHANGELOG.md'],
   ['publishing.md', 'scripts/PUBLISHING.md'],
   ['recipes.md#upgrade-the-bot', 'docs/upgrading.md#upgrade-the-bot'],
   ['rotation.md#scheduled-rotation', 'docs/scheduled-rotation.md'],
@@ -26,7 +27,7 @@ export const movedPages: ReadonlyMap<string, string> = new Map([
   ['testing.md', 'test/README.md'],
   ['todo.md', 'docs/review.md#the-to-do-list'],
   ['todo.md#deleting-leaked-versions', 'docs/leaks.md#deleting-leaked-versions'],
-  ['upgrading.md#going-back-to-040', 'docs/older-releases.md#going-back-to-040'],
+  ['upgrading.md#going-back-to-040', 'CHANGELOG.md#050'],
   ['vaults-and-mounts.md', 'docs/clusters.md#several-vaults-and-mounts'],
   ['verification.md#checking-a-secret-later', 'docs/review.md#check-one-secret'],
 

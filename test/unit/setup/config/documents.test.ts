@@ -27,6 +27,12 @@ test.each(Object.keys(pages))('%s is up to date (run `npm run docs` if not)', (p
 });
 
 const readmes = globSync('{src/**,commands,scripts,test/scenarios/compat}/README.md', { cwd: root });
+const besideCode = [
+  ...readmes,
+  'src/PROTECTIONS.md',
+  'src/workflows/gate/RULES.md',
+  'test/load/bench/README.md',
+];
 
 test('CONTRIBUTING.md links to every README next to the code', () => {
   expect(readmes).toContain('src/engine/README.md');
@@ -42,7 +48,7 @@ test('every file and name in the drawings of CONTRIBUTING.md exists', () => {
 });
 
 test('every file that the docs mention exists', () => {
-  const texts = ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', 'manifests', ...readmes].flatMap(
+  const texts = ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', 'manifests', ...besideCode].flatMap(
     pagesBelow,
   );
   expect(texts.length).toBeGreaterThan(20);
@@ -67,7 +73,7 @@ test('every heading link resolves', () => {
     'SECURITY.md',
     'docs',
     'manifests',
-    ...readmes,
+    ...besideCode,
   ].flatMap(pagesBelow);
   const links = texts.flatMap((page) =>
     [...fileText(page).matchAll(/\]\((?!\w+:)([^)#\s]+\.md)?(?:#([^)\s]+))?\)/g)].map(([, path, anchor]) => ({

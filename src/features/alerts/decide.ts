@@ -115,7 +115,14 @@ export function decideFailures(
       : 'own';
   });
   const expected = [...seen.expected, ...covered];
-  const found = { at, failures: own, expected, missing: seen.missing, hasSealIncident };
+  const found = {
+    at,
+    failures: own,
+    expected,
+    missing: seen.missing,
+    fromGit: seen.fromGit,
+    hasSealIncident,
+  };
   const before = withQualifiedMembers(state, seen.home);
   return { state: updateFailures(before, withUnreachableFailures(found, before, seen.unreachable), rules) };
 }

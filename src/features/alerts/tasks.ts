@@ -7,6 +7,7 @@ import { type FleetMount, viewOfMount } from '../../core/ports/fleet.ts';
 import type { Fleet } from '../../engine/operation.ts';
 import { findMissingKeys } from '../../keys/selection/missing.ts';
 import { maxSnapshotAge } from '../../setup/config/load.ts';
+import { comesFromGit } from '../../workflows/new-values/alert.ts';
 import type { TaskContext, WatchedMount, Watcher } from '../tasks.ts';
 import { watchForLostData } from './data/watch.ts';
 import { type MountOptions, watchAlerts } from './watch.ts';
@@ -59,6 +60,7 @@ function mountOptions({
       if (secret === undefined) return undefined;
       return (await hasLostValue({ vault, call }, secret)) ? 'lost' : findMissingKeys(secret, vault, call);
     },
+    isFromGit: (name) => comesFromGit(ports, secretSync.externalSecret(name)),
   };
 }
 

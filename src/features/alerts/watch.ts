@@ -35,7 +35,7 @@ import { type MonitoredSnapshots, monitorSnapshots } from './snapshot/alert.ts';
 export interface MountOptions
   extends Pick<MonitoredVault, 'cluster'>,
     Pick<MountTaskOptions, 'metadataCache' | 'workloads'>,
-    Pick<FailureSources, 'missingKeys' | 'reportsFailure'> {
+    Pick<FailureSources, 'missingKeys' | 'isFromGit' | 'reportsFailure'> {
   readonly vault: MonitoredVault['vault'] & LeakMount['vault'];
   readonly secretSync: ResyncOptions['secretSync'] &
     FailureSources['secretSync'] &

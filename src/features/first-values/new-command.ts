@@ -11,7 +11,8 @@ import type { RawArguments } from '../../interfaces/dispatcher/arguments/raw.ts'
 import type { CommandContext, FormContent } from '../../interfaces/dispatcher/command.ts';
 import { choiceLabels } from '../../keys/answer/choices.ts';
 import { existingKeyNames } from '../../keys/selection/existing.ts';
-import { chosenLocations, FirstValuesRequest, tokenOfKeys } from '../../workflows/new-values/request.ts';
+import { alertOffer, mayBeGeneratedOnGuess } from '../../workflows/new-values/alert.ts';
+import { chosenLocations, FirstValuesRequest } from '../../workflows/new-values/request.ts';
 import { approvedValues } from '../../workflows/proposals/approved-values.ts';
 import { maySeePath } from '../unread-paths/exports.ts';
 import { findCrowds, findWaitingApps, hasNeverSynced } from './apps.ts';
@@ -110,15 +111,17 @@ function namedSource(
 
 /** Whether the offer has a question or a warning that neither an alert nor a later question shows. */
 function mustBeSeen(
-  { app, offer: { isFromGit, unplaced, similar, running, paths } }: FoundOffer,
+  { app, offer: { unplaced, similar, running, paths } }: FoundOffer,
   warnings: readonly unknown[],
 ): boolean {
   if (warnings.length > 0) return true;
   const mayLackMore = paths.some(
     ({ keys, isOpenEnded }) => keys.length === 0 || (isOpenEnded && app.some(hasNeverSynced)),
   );
-  const hasGuess = paths.some(({ keys }) => keys.some(isUnaskedGuess));
-  return !isFromGit || mayLackMore || hasGuess || (unplaced ?? similar ?? running) !== undefined;
+  const hasGuess = paths.some(({ keys }) =>
+    keys.some((key) => isUnaskedGuess(key) && !mayBeGeneratedOnGuess(key.name)),
+  );
+  return mayLackMore || hasGuess || (unplaced ?? similar ?? running) !== undefined;
 }
 
 /**
@@ -146,7 +149,9 @@ async function showOffer(
     args,
     actor.surface === 'slack' ? 'person' : 'script',
   );
-  const isFromAlert = provide === tokenOfKeys(keysOfOffer(offer).map(({ name }) => name));
+  const names = keysOfOffer(offer).map(({ name }) => name);
+  const hasWarned = provide === alertOffer(offer.target, names, false).token;
+  const isFromAlert = hasWarned || provide === alertOffer(offer.target, names, true).token;
   const changed =
     provide === showOnly || isFromAlert
       ? []
@@ -157,7 +162,8 @@ async function showOffer(
       : [],
   );
   const hints = (await Promise.all(similar)).flat();
-  if (isFromAlert && !mustBeSeen(current, [...hints, ...found, ...gaps]))
+  const isOriginSeen = hasWarned || offer.isFromGit;
+  if (isFromAlert && isOriginSeen && !mustBeSeen(current, [...hints, ...found, ...gaps]))
     return provideFirstValues(context, { ...request, provide: offer.id });
   const lines = [...changed, ...hints, ...(card.lines ?? [])];
   return { card: { ...card, lines }, offer: offerFacts(withFormer, args) };

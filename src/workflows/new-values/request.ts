@@ -1,6 +1,5 @@
 /** The arguments of a request for first values. */
 
-import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { KeyName } from '../../core/names/names.ts';
 import { valueKinds } from '../../keys/values/generate.ts';
@@ -29,11 +28,6 @@ export const SourceEntry = z
 
 /** An offer's ID, followed by the number of its message if the button was in the alerts channel. */
 export const offerToken = /^([0-9a-f]{12})(?:-(\d{1,9}))?$/;
-
-/** Takes the place of an offer's ID in an alert, which only shows the names of the missing keys. */
-export function tokenOfKeys(keys: readonly string[]): string {
-  return createHash('sha256').update(JSON.stringify(keys.toSorted())).digest('hex').slice(0, 12);
-}
 
 /** The one-time page stores this until the values are entered. */
 export const FirstValuesRequest = z.strictObject({

@@ -64,8 +64,9 @@ test('a workload’s new key gets an alert, and then its first value', async () 
   await deploy('shop', 'SESSION_SECRET');
   putWorkload('shop', ['SESSION_SECRET', 'JWT_SECRET']);
   const alert = await alertAbout('Deployment media/shop can’t start a pod without JWT_SECRET');
-  const offer = await pressAndSee(world, alert, 'Provide the values', { about: 'needs 1 value' });
-  const result = await pressAndSee(world, offer.entry, 'Provide the values', { about: 'Created' });
+  expect(textOf(alert)).toContain('If stored data depends on the old value');
+  expect(textOf(alert)).toContain('may not come from Git');
+  const result = await pressAndSee(world, alert, 'Provide the values', { about: 'Created' });
   expect(result.state).toBe('success');
   await alertAbout('Deployment media/shop is no longer waiting');
   expect(alertsAbout('Deployment media/shop can’t start')).toEqual([]);

@@ -1,19 +1,12 @@
 /** The cards for an incident about failing ExternalSecrets. */
 
 import { botCommand } from '../../../core/cards/bot-command.ts';
-import {
-  type Action,
-  type Card,
-  capitalise,
-  formatMarkup,
-  type Inline,
-  type Text,
-} from '../../../core/cards/card.ts';
+import { type Card, capitalise, formatMarkup, type Inline, type Text } from '../../../core/cards/card.ts';
 import { commandExample } from '../../../core/cards/message.ts';
 import { count, listKeys } from '../../../core/text.ts';
 import { describeDuration } from '../../../core/time.ts';
 import type { IncidentRules } from '../../../workflows/health/incident.ts';
-import { tokenOfKeys } from '../../../workflows/new-values/request.ts';
+import { alertOffer } from '../../../workflows/new-values/alert.ts';
 import { lateLine, listFailingAction, suppressedLine } from '../cards.ts';
 import { FailureIncident, hasOtherCause, missingKeysOf } from './incidents.ts';
 
@@ -35,15 +28,16 @@ function openCard(incident: FailureIncident): Card {
   const { number, since, noSecret, suppressed, changes, members, beyond } = incident;
   const total = members.length + beyond;
   const [first] = members;
+  const { warnings = [], actions = [] } = repairOffer(incident);
   const impact = noSecret
     ? 'The Secret doesn’t exist, so pods that need it can’t start.'
     : 'Running apps keep their current values, but won’t receive new ones.';
   return {
     state: noSecret ? 'failure' : 'warning',
     title: `${total === 1 && first !== undefined ? first.name : count(total, 'ExternalSecret')} can’t be synced`,
-    lines: [repairLine(incident), ['Failing since ', { time: since }, `. ${impact}`]],
+    lines: [repairLine(incident), ...warnings, ['Failing since ', { time: since }, `. ${impact}`]],
     actions: [
-      ...repairActions(incident),
+      ...actions,
       ...(first === undefined
         ? []
         : [{ label: 'Status', command: botCommand('secret status', { target: first.name }) }]),
@@ -88,25 +82,17 @@ function repairLine(incident: FailureIncident): Text {
  * Returns the buttons that fix the failure. If Vault lacks a key, they provide its value. Any other cause
  * must be fixed outside the bot, and a sync would be refused or fail until then.
  */
-function repairActions(incident: FailureIncident): readonly Action[] {
-  const [first] = incident.members;
+function repairOffer(incident: FailureIncident): Partial<ReturnType<typeof alertOffer>> {
+  const target = incident.members[0]?.name;
   const missing = missingKeysOf(incident);
-  if (first === undefined || incident.isLost === true) return [];
-  const target = first.name;
-  const provide: Action = {
-    label: 'Provide the values',
-    command: botCommand('secret new', {
-      target,
-      provide: missing.length > 0 ? tokenOfKeys(missing) : undefined,
-    }),
-    style: 'primary',
+  if (target === undefined || incident.isLost === true) return {};
+  if (missing.length > 0) return alertOffer(target, missing, incident.isFromGit);
+  if (incident.needsKeyNames !== true) return {};
+  return {
+    actions: [
+      { label: 'Provide the values', command: botCommand('secret new', { target }), style: 'primary' },
+    ],
   };
-  if (missing.length > 0)
-    return [
-      provide,
-      { label: 'Enter a value', command: botCommand('secret set', { target, properties: missing }) },
-    ];
-  return incident.needsKeyNames === true ? [provide] : [];
 }
 
 export const maxNamed = 10;

@@ -31,6 +31,8 @@ export const FailureIncident = z.strictObject({
   fix: shortText.optional(),
   /** The keys that the first failing ExternalSecret reads but Vault lacks, such as `api-key token`. */
   missing: shortText.optional(),
+  /** Set with `missing` if it is known to come from Git. */
+  isFromGit: z.boolean().optional(),
   /** Set instead if it may lack extracted keys that nothing names. */
   needsKeyNames: z.boolean().optional(),
   /** Set instead if its Secret has the last copy of a value. */
@@ -80,6 +82,8 @@ export interface FailureObservation {
   readonly expected?: readonly SyncFailure[];
   /** The keys that Vault lacks, by ExternalSecret. */
   readonly missing?: ReadonlyMap<string, MissingValues>;
+  /** Those of them that are known to come from Git. */
+  readonly fromGit?: readonly string[];
   /**
    * Whether an incident about a sealed or unreachable Vault is open. Sync failures that Vault causes are then left to
    * that incident, which syncs them again after the unseal.
@@ -163,6 +167,7 @@ function updateOpen(
     calmSince: _calmSince,
     lastNames: _lastNames,
     missing: _missing,
+    isFromGit: _isFromGit,
     needsKeyNames: _needsKeyNames,
     isLost: _isLost,
     otherError: _otherError,
@@ -180,7 +185,7 @@ function updateOpen(
           ...rest,
           ...describeCause(failures[0]),
           ...truncateMembers(members),
-          ...missingOf(members, seen.missing),
+          ...missingOf(members, seen),
           peak: Math.max(open.peak, members.length),
         };
   const change = describeFailureChange(open, members, unrecovered);
@@ -308,30 +313,31 @@ export function missingKeysOf({ missing }: FailureIncident): readonly string[] {
 
 function missingOf(
   [first]: readonly Member[],
-  missing: FailureObservation['missing'],
-): Pick<FailureIncident, 'missing' | 'needsKeyNames' | 'isLost'> {
+  { missing, fromGit }: FailureObservation,
+): Pick<FailureIncident, 'missing' | 'isFromGit' | 'needsKeyNames' | 'isLost'> {
   const keys = missing?.get(first?.name ?? '');
   if (keys === 'lost') return { isLost: true };
   const names = keys?.join(' ');
   if (names === '') return { needsKeyNames: true };
   // Drop a list that is too long to store. Truncating it could cut a key's name short, and the alert would then offer
   // to set the wrong key.
-  return names === undefined || names.length > 300 ? {} : { missing: names };
+  if (names === undefined || names.length > 300) return {};
+  return { missing: names, ...(fromGit?.includes(first?.name ?? '') && { isFromGit: true }) };
 }
 
 function startIncident(
   number: number,
   failures: readonly SyncFailure[],
-  { at, missing }: FailureObservation,
+  seen: FailureObservation,
 ): FailureIncident {
   const [first] = failures;
-  const members = membersOf(failures, at);
-  const earliest = members[0]?.since ?? isoTime(at);
+  const members = membersOf(failures, seen.at);
+  const earliest = members[0]?.since ?? isoTime(seen.at);
   return {
     ...newIncident(number, Date.parse(earliest)),
     ...describeCause(first),
     ...truncateMembers(members),
-    ...missingOf(members, missing),
+    ...missingOf(members, seen),
     peak: members.length,
   };
 }

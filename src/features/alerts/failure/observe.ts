@@ -19,6 +19,7 @@ export interface FailureSources {
   readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
   /** The keys that an ExternalSecret reads but Vault lacks. Empty if nothing names the keys of a missing path. */
   readonly missingKeys?: (name: ObjectName, call: Call) => Promise<MissingValues | undefined>;
+  readonly isFromGit?: (name: ObjectName) => boolean;
   /** Returns the names of the failures that have or may get a message about a new app. */
   readonly offerValues?: (
     failures: readonly SyncFailure[],
@@ -36,6 +37,7 @@ export interface ObservedFailures extends Pick<FailureSources, 'home'> {
   /** Those that are waiting for their first value. */
   readonly expected: readonly SyncFailure[];
   readonly missing: ReadonlyMap<string, MissingValues>;
+  readonly fromGit: readonly string[];
   /** The problems of External Secrets and the stores at the same moment. They are only read if something fails. */
   readonly syncProblems: readonly SyncProblem[];
   readonly unreachable: readonly ClusterName[];
@@ -57,7 +59,7 @@ export class FailureObserver {
   }
 
   async observe(call: Call, state: FailureState): Promise<ObservedFailures | undefined> {
-    const { cluster, home, vaultName: vault } = this.#options;
+    const { cluster, home, vaultName: vault, isFromGit } = this.#options;
     const before = cluster.health();
     if (!before.ready) return undefined;
     const { failures, expected } = await this.#findFailures(call).catch((error: unknown) => {
@@ -81,6 +83,9 @@ export class FailureObserver {
       failures: own,
       expected: [...expected, ...offered],
       missing,
+      fromGit: own
+        .filter((each) => missing.has(formatObjectName(each)) && isFromGit?.(each))
+        .map(formatObjectName),
       syncProblems,
       unreachable,
     };

@@ -5,7 +5,7 @@ import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card } from '../../../core/cards/card.ts';
 import { listKeys } from '../../../core/text.ts';
-import { tokenOfKeys } from '../../../workflows/new-values/request.ts';
+import { alertOffer } from '../../../workflows/new-values/alert.ts';
 import type { ReferenceIncident } from './incidents.ts';
 
 export function referenceCard(incident: ReferenceIncident): Card {
@@ -15,25 +15,32 @@ export function referenceCard(incident: ReferenceIncident): Card {
   if (calmSince !== undefined)
     return { state: 'info', title: `${workload} is no longer waiting for ${lacking}` };
   const isGuess = reason?.code === 'secret-misnamed' && reason.isGuess;
+  const { warnings = [], actions } = nextSteps(incident);
   return {
     state: 'failure',
     title: `${workload} ${isGuess ? 'may be waiting for' : 'can’t start a pod without'} ${lacking}`,
-    lines: [describeHolder({ name: workload, reason }), ['Waiting since ', { time: since }, '.']],
-    actions: referenceActions(incident),
+    lines: [
+      describeHolder({ name: workload, reason }),
+      ...warnings,
+      ['Waiting since ', { time: since }, '.'],
+    ],
+    actions,
   };
 }
 
-function referenceActions({ reason, isRemoved }: ReferenceIncident): readonly Action[] {
-  if (reason === undefined || !('target' in reason) || reason.target === undefined) return [];
+function nextSteps({ reason, isRemoved, isFromGit }: ReferenceIncident): {
+  readonly warnings?: readonly string[];
+  readonly actions: readonly Action[];
+} {
+  if (reason === undefined || !('target' in reason) || reason.target === undefined) return { actions: [] };
   const { target } = reason;
-  const steps: Readonly<Record<string, Action>> = {
-    'not-in-vault': {
-      label: 'Provide the values',
-      command: botCommand('secret new', { target, provide: tokenOfKeys(lackedKeys(reason)) }),
-    },
-    'not-synced': { label: 'Sync', command: botCommand('secret sync', { target }) },
-  };
-  const step = 'cause' in reason && !isRemoved ? steps[reason.cause] : undefined;
+  const cause = 'cause' in reason && !isRemoved ? reason.cause : undefined;
   const status = { label: 'Status', command: botCommand('secret status', { target }) };
-  return step === undefined ? [status] : [{ ...step, style: 'primary' }, status];
+  if (cause === 'not-synced')
+    return {
+      actions: [{ label: 'Sync', command: botCommand('secret sync', { target }), style: 'primary' }, status],
+    };
+  if (cause !== 'not-in-vault') return { actions: [status] };
+  const { warnings, actions } = alertOffer(target, lackedKeys(reason), isFromGit);
+  return { warnings, actions: [...actions, status] };
 }

@@ -26,6 +26,7 @@ export const ReferenceIncident = z.strictObject({
   reason: StoredReason,
   /** Whether Vault had a missing key before, so that it isn't offered a new value. */
   isRemoved: z.boolean().optional(),
+  isFromGit: z.boolean().optional(),
   /** When the last pod stopped waiting. */
   calmSince: timestamp.optional(),
 });
@@ -52,6 +53,7 @@ export interface ReferenceObservation {
     readonly reason: StuckReason;
     readonly since: number;
     readonly isRemoved: boolean | undefined;
+    readonly isFromGit: boolean;
   }[];
   /** Whether nothing has shown yet that no pod waits for the Secret. */
   mayBeStuck(secret: string): boolean;

@@ -21,18 +21,21 @@ import type { Pod } from '../../../core/ports/pods.ts';
 import type { KeysAt, SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { Vault } from '../../../core/ports/vault.ts';
 import type { UnreadyWorkload, Workloads } from '../../../core/ports/workloads.ts';
+import type { View } from '../../../engine/operation.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { isExtractedAs, readFormerKeys, unprotectedKeys } from '../../../keys/selection/removed.ts';
+import { comesFromGit } from '../../../workflows/new-values/alert.ts';
 import type { ReferenceObservation } from './incidents.ts';
 
 type MountPorts = StuckPorts & { readonly cluster: Pick<Cluster, 'health'> };
 
-export type ReferenceSources = MountPorts & {
-  readonly workloads: Pick<Workloads, 'unreadyWorkloads' | 'pods'>;
-  readonly vault: Pick<Vault, 'versionKeys' | 'metadata'>;
-  /** Every mount, including this one. */
-  readonly mounts: readonly MountPorts[];
-};
+export type ReferenceSources = MountPorts &
+  Pick<View, 'deployer' | 'secretSync'> & {
+    readonly workloads: Pick<Workloads, 'unreadyWorkloads' | 'pods'>;
+    readonly vault: Pick<Vault, 'versionKeys' | 'metadata'>;
+    /** Every mount, including this one. */
+    readonly mounts: readonly MountPorts[];
+  };
 
 interface Round {
   readonly at: number;
@@ -126,6 +129,7 @@ async function lookAt(sources: ReferenceSources, workload: UnreadyWorkload, roun
         reason,
         since,
         isRemoved: reader && (await wasRemoved(sources, reader, lackedKeys(reason), call)),
+        isFromGit: comesFromGit(sources, reader),
       })),
     );
     const pauseMs = stuck.length < found.length ? graceMs : Math.max(graceMs, longestPauseMs);

@@ -13,6 +13,7 @@ import { namespaceOf } from '../../../core/names/names.ts';
 import { count, listInProse, listKeys, nameKeys, plural } from '../../../core/text.ts';
 import { choiceLabels, choicesAfter, locationOfChoice } from '../../../keys/answer/choices.ts';
 import { describeSimilarKey } from '../../../keys/selection/missing.ts';
+import { unknownOriginWarning } from '../../../workflows/new-values/alert.ts';
 import { isUnaskedGuess, needsNewApp, type OfferedKey } from './keys.ts';
 import { keysOfOffer, type Offer, type OfferedPath } from './offer.ts';
 
@@ -121,9 +122,7 @@ export function offerCard(offer: Offer, args: OfferArguments, maySee: MaySee = (
       ...paths.flatMap((each) => pathLines(offer, each)),
       ...guessLines(offer),
       ...doubts,
-      ...(isFromGit
-        ? []
-        : ['This app may not come from Git. Continue only if you trust it with these values.']),
+      ...(isFromGit ? [] : [unknownOriginWarning]),
     ],
     actions: withCopyButton(offer, args, offerActions(offer, { ...args, target })),
     details: [

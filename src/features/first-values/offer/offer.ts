@@ -19,6 +19,7 @@ import { issuerEntriesAt } from '../../../keys/selection/issuer-entries.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { readFormerKeys, unprotectedKeys } from '../../../keys/selection/removed.ts';
 import { mayRead } from '../../../keys/selection/select.ts';
+import { comesFromGit } from '../../../workflows/new-values/alert.ts';
 import { maxOfferedKeys } from '../../../workflows/new-values/request.ts';
 import { type AppSecrets, hasNeverSynced } from '../apps.ts';
 import { cannotProvide } from '../errors.ts';
@@ -93,7 +94,7 @@ export async function buildOffer(
   app: AppSecrets,
   changes: OfferChanges,
 ): Promise<Offer | undefined> {
-  const { vault, secretSync, deployer } = context;
+  const { vault } = context;
   const target = formatObjectName(app[0]);
   if (app.length > maxPaths) throw tooLarge(target);
   const needs = await findNeeds(context, app, changes);
@@ -104,9 +105,7 @@ export async function buildOffer(
   const idOf = keyIds(needs);
   const paths = await Promise.all(needs.map((each) => offerPath(context, app, each, { changes, idOf })));
   assertAllUsed(target, changes, paths);
-  const isFromGit = app.every(
-    (each) => deployer.reviewedSources(secretSync.definingObjects(each)).length > 0,
-  );
+  const isFromGit = app.every((each) => comesFromGit(context, each));
   // The UIDs keep a button from applying to an ExternalSecret that someone has created again under the same name.
   const shown = [app.map(({ uid }) => uid), target, vault.mount, paths];
   const text = JSON.stringify(shown, (field, value: unknown) =>

@@ -168,6 +168,7 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
                 'awaitSync',
               ]),
               missingKeys: async () => ['api-key', 'token'],
+              isFromGit: ({ name: secret }) => secret === 'plex',
               metadataCache: new (world.rotate ? AlwaysDue : MetadataCache)({
                 vault: adapter.vault,
                 clock,

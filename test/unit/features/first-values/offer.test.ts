@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
-import { tokenOfKeys } from '../../../../src/workflows/new-values/request.ts';
+import { alertOffer } from '../../../../src/workflows/new-values/alert.ts';
 import { externalSecret, objectName, workload } from '../../../support/fake-cluster.ts';
 import { canary, grant, mediaPerson, shownText } from '../../../support/harness.ts';
 import { expectUntouched, wordsOf } from '../../../support/read-card.ts';
@@ -233,7 +233,7 @@ test('keys can’t be combined with the flags for first values', async () => {
 
 describe('an alert’s button', () => {
   const images = ['gitea/gitea'];
-  const flag = `--provide ${tokenOfKeys(['INTERNAL_TOKEN'])}`;
+  const flag = `--provide ${alertOffer(app, ['INTERNAL_TOKEN'], true).token}`;
 
   test('writes the key that the alert names', async () => {
     const { offer, stored } = openNewApp(['#INTERNAL_TOKEN'], { pods: { images } });
@@ -241,12 +241,40 @@ describe('an alert’s button', () => {
     expect(stored()).toHaveProperty('INTERNAL_TOKEN');
   });
 
-  test('shows the offer if that warns about a guess', async () => {
-    const { offer, harness } = openNewApp(['#JWT_SECRET']);
-    expect(wordsOf(await offer(`--provide ${tokenOfKeys(['JWT_SECRET'])}`))).toContain(
-      'If stored data depends',
-    );
+  test('writes a guess that the alert warns about', async () => {
+    const { press, stored } = openNewApp(['#JWT_SECRET']);
+    const alert = alertOffer(app, ['JWT_SECRET'], true);
+    expect(alert.warnings).toEqual([expect.stringContaining('If stored data depends')]);
+    await press(alert, 'Provide the values');
+    expect(stored()).toHaveProperty('JWT_SECRET');
+  });
+
+  test('shows the offer if only that warns about a guess', async () => {
+    const secret = { reads: [{ how: 'property', path: app, property: 'hs256', secretKey: 'JWT_SECRET' }] };
+    const { press, harness } = openNewApp(['#hs256'], { secret });
+    const alert = alertOffer(app, ['hs256'], true);
+    expect(alert.warnings).toEqual([]);
+    expect(wordsOf(await press(alert, 'Provide the values'))).toContain('If stored data depends');
     expectUntouched(harness);
+  });
+
+  test('still asks about a key that may protect stored data', async () => {
+    const { press, harness } = openNewApp(['#APP_SECRET']);
+    const question = await press(alertOffer(app, ['APP_SECRET']), 'Provide the values');
+    expect(question.title).toContain('which of these is true?');
+    expectUntouched(harness);
+  });
+
+  test('only writes for an app that may not come from Git if the alert says so', async () => {
+    const { press, harness, stored } = openNewApp(['#INTERNAL_TOKEN'], { pods: { images } });
+    harness.flux.reviewedSources = () => [];
+    const offer = await press(alertOffer(app, ['INTERNAL_TOKEN'], true), 'Provide the values');
+    expect(wordsOf(offer)).toContain('may not come from Git');
+    expectUntouched(harness);
+    const alert = alertOffer(app, ['INTERNAL_TOKEN'], false);
+    expect(alert.warnings).toEqual([expect.stringContaining('may not come from Git')]);
+    await press(alert, 'Provide the values');
+    expect(stored()).toHaveProperty('INTERNAL_TOKEN');
   });
 
   test.each([

@@ -47,10 +47,20 @@ test('a value that Vault lacks can be provided from the alert', async () => {
   world.cluster.failed = [failing('media/jellyfin', { lacksValue: true })];
   await saying('Vault has no value for api-key, “token”, which media/jellyfin needs');
   expect(world.messages[0]?.cards.at(-1)?.actions?.map(({ command }) => command)).toEqual([
-    'secret new media/jellyfin --provide b8026778146e',
+    'secret new media/jellyfin --provide 2617d4e586a4',
     'secret set media/jellyfin api-key token',
     'secret status media/jellyfin',
   ]);
+});
+
+test.each([
+  ['media/jellyfin', true],
+  ['media/plex', false],
+])('the alert about a value of %s only warns of an unknown origin', async (name, isWarned) => {
+  world.startReplica('first');
+  world.cluster.failed = [failing(name, { lacksValue: true })];
+  await saying('Vault has no value');
+  expect(JSON.stringify(world.messages[0]?.cards.at(-1)).includes('may not come from Git')).toBe(isWarned);
 });
 
 test('failures that a sealed Vault causes are reported only if they outlast the seal incident', async () => {

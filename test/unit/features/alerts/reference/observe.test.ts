@@ -29,6 +29,7 @@ function open(state: object = waiting('shop', 'KEY'), secret = 'shop') {
     seen: undefined,
     state: referenceRecord.empty,
     at: 0,
+    reviewed: [],
     earlier: [],
     later: [],
   };
@@ -37,7 +38,8 @@ function open(state: object = waiting('shop', 'KEY'), secret = 'shop') {
       world.at += each * 60_000;
       const metadata = () => Promise.reject(fault('vault-denied'));
       const own = { cluster, secretSync: cluster, workloads: cluster, vault: { versionKeys, metadata } };
-      const sources = { ...own, mounts: [...world.earlier, own, ...world.later] };
+      const deployer = { reviewedSources: () => world.reviewed };
+      const sources = { ...own, deployer, mounts: [...world.earlier, own, ...world.later] };
       const alerted = world.state.incidents.map((each) => each.secret);
       world.seen = await observeReferences(sources, world.seen, {
         ...rules,
@@ -64,6 +66,16 @@ test('a stuck pod gets one alert, also under a new leader', async () => {
   world.seen = undefined;
   expect(await world.after(0, 0.5)).toEqual([expect.not.objectContaining({ calmSince: expect.anything() })]);
   expect(await world.after(10, 10)).toMatchObject([{ number: 1, entries: [], reason: { keys: ['KEY'] } }]);
+});
+
+test.each([
+  [[], true],
+  [['flux-system'], false],
+])('the alert about an app from %j only warns of an unknown origin', async (reviewed, isWarned) => {
+  const world = Object.assign(open(), { reviewed });
+  world.cluster.add(externalSecret('home/shop', ['home/shop'], { isPlain: true }));
+  const [incident] = await world.after(0, 1);
+  expect(JSON.stringify(referenceCard(incident).lines).includes('may not come from Git')).toBe(isWarned);
 });
 
 test('the incident ends once the workload has stayed ready', async () => {

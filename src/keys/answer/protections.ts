@@ -343,7 +343,12 @@ function withCaution(how: How, kind: KeyCaution['kind']): Finding {
 function suspectData(facts: KnownFacts): Finding {
   const { target, key } = facts;
   const reason = appearanceOf(facts);
-  const refusal = { code: 'suspected-encryption-key', target, key } as const;
+  const refusal = {
+    code: 'suspected-encryption-key',
+    target,
+    key,
+    ...(reason.kind === 'issued' && { isLikelyIssued: true }),
+  } as const;
   return { how: reason.kind === 'data' ? 'keep' : 'enter', reason, refusal };
 }
 

@@ -168,9 +168,11 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
     problem: `\`${key}\` is marked as not a secret, so the app doesn’t expect a random value`,
     next: say`To change the value, run ${suggest('secret set', { target, properties: [key] })}. If it is a secret, correct its location with ${commandExample('secret policy', { target, properties: [key], location: 'LOCATION' })}.`,
   }),
-  'suspected-encryption-key': ({ target, key }) => ({
+  'suspected-encryption-key': ({ target, key, isLikelyIssued }) => ({
     code: 'location-unknown',
-    problem: `\`${key}\` looks like an encryption key, so a new value could make the app’s stored data unreadable`,
+    problem: isLikelyIssued
+      ? `\`${key}\` looks like a value from a vendor, which wouldn’t accept a generated one, and it might protect stored data`
+      : `\`${key}\` looks like an encryption key, so a new value could make the app’s stored data unreadable`,
     next: say`If it isn’t one, run ${suggest('secret rotate', { target, properties: [key] })}. Chatelaine will ask you to confirm before it changes anything.`,
     candidates: [key],
   }),

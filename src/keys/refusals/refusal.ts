@@ -93,7 +93,7 @@ export interface RefusalParameters {
   'not-secret': OfKey;
   'password-hash': OfKey;
   'private-key': OfKey;
-  'suspected-encryption-key': OfKey;
+  'suspected-encryption-key': OfKey & { readonly isLikelyIssued?: boolean };
   'location-unreadable': OfKey & { readonly valid: readonly string[] };
   'recipe-unreadable': OfKey;
   'location-unknown': { readonly keys: readonly KeyName[] };

@@ -110,7 +110,8 @@ export function markVaultOnlyActions(
   { state, manual }: BatchPlan,
   before: string | undefined,
 ): readonly Action[] {
-  if (!hasUnknownLocation(manual)) return [];
+  // The button would also have a setting replaced with a random value.
+  if (!hasUnknownLocation(manual) || manual.some(({ cause }) => cause === 'likely-setting')) return [];
   const command = commandFor({ ...state, location: 'vault-only' }, { before });
   return [{ label: 'Mark unconfirmed values as Vault-only', command }];
 }

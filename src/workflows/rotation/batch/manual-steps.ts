@@ -18,6 +18,7 @@ import { isIssuedElsewhere, type KeyAnswer } from '../../../keys/answer/answer.t
 import type { ProtectionName } from '../../../keys/answer/protections.ts';
 import { describeKeyReason, type KeyReason } from '../../../keys/answer/reason.ts';
 import type { LeakedObjectName } from '../../../keys/records/leaked-objects.ts';
+import { isHashOf } from '../../../keys/selection/hash-names.ts';
 import { findLeaves, hasKey } from '../../../keys/selection/nested.ts';
 import { keysNamedByReaders } from '../../../keys/selection/select.ts';
 import { type PlannedPath, type SelectedSecret, unsupportedPathsAmong } from './selection.ts';
@@ -101,6 +102,21 @@ export function stepsForDroppedKeys(
   if (inUse.length > 0 || tree.size > 0 || metadata.currentVersion === 0) return inUse;
   const next = `Chatelaine can’t rotate any of the keys in ${where}. Replace the values and delete the old versions directly in Vault.`;
   return [{ cause: 'in-vault', what: target, next }];
+}
+
+/** A hash that is marked as not secret can't be reported, but its app still accepts the leaked password. */
+export function stepsForMarkedHashes(
+  target: string,
+  selected: readonly KeyName[],
+  leaked: readonly KeyName[],
+): readonly PlannedManualStep[] {
+  return selected
+    .filter((key) => !leaked.includes(key) && leaked.some((password) => isHashOf(key, password)))
+    .map((key) => ({
+      cause: 'password-hash',
+      what: `${quoteIfWord(key)} in ${target}`,
+      next: `The leaked password may work until you enter a new one’s hash: ${commandExample('secret set', { target, properties: [key] })}.`,
+    }));
 }
 
 /**

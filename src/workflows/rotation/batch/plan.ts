@@ -41,6 +41,7 @@ import {
   stepsForDroppedKeys,
   stepsForDynamicRoles,
   stepsForFindQueries,
+  stepsForMarkedHashes,
   stepsForMissingPath,
   stepsForUnsupportedPaths,
   vaultOfCommands,
@@ -364,7 +365,11 @@ async function planPath(
         next,
       });
     }
-    if (isLeak) left.push(...stepsForDroppedKeys(context, secret, metadata, only));
+    if (isLeak)
+      left.push(
+        ...stepsForDroppedKeys(context, secret, metadata, only),
+        ...stepsForMarkedHashes(target, selected, existing),
+      );
     const groups = splitByIssuer(context, path, keys);
     const unformatted = found.answers.flatMap(({ key, format }) => (format === undefined ? key : []));
     const [first = { left: [] }, ...rest] = await Promise.all(

@@ -100,6 +100,46 @@ describe('secret leaked', () => {
     expect(await todo()).not.toContain('ADMIN_PASSWORD_HASH');
   });
 
+  function openPanel(locations: Record<string, string | undefined>) {
+    const harness = withWorkloads(openHarness(), 'shop/panel');
+    const entries = Object.entries(locations);
+    const recorded = entries.flatMap(([key, location]) => (location ? `${key}=${location}` : [])).join();
+    const values = Object.fromEntries(entries.map(([key]) => [key, canary]));
+    harness.vault.put('shop/panel', values, { 'chatelaine-locations': recorded }, 1);
+    harness.cluster.add(
+      externalSecret(
+        'shop/panel',
+        entries.map(([key]) => `shop/panel#${key}`),
+      ),
+    );
+    return harness;
+  }
+
+  test('names the hash of a leaked password, even if it is marked as not secret', async () => {
+    const harness = openPanel({ WEB_PASSWORD: 'vault-only', WEB_PASSWORD_HASH: 'not-secret' });
+    const card = await harness.ask('secret leaked shop/panel WEB_PASSWORD --confirm');
+    expect(card.state).toBe('warning');
+    expect(wordsOf(card)).toContain('WEB_PASSWORD_HASH');
+  });
+
+  test('withdraws the leak of a hash with its password, if only the bot’s record still has it', async () => {
+    const harness = openPanel({ WEB_PASSWORD: 'shared', WEB_PASSWORD_HASH: undefined });
+    await harness.ask('secret leaked shop/panel WEB_PASSWORD --confirm');
+    harness.vault.store.annotate('shop/panel', 'someone', false, (entry) => {
+      entry.custom = {};
+    });
+    const card = await harness.ask('secret leaked shop/panel WEB_PASSWORD --withdraw --confirm');
+    expect(wordsOf(card)).toContain('WEB_PASSWORD_HASH');
+    expect(wordsOf(await harness.ask('secret todo shop --kind leaked'))).not.toContain('WEB_PASSWORD');
+  });
+
+  test('offers no Vault-only button while that would cover a likely setting', async () => {
+    const preview = async (location?: string) =>
+      shownText(await openPanel({ flavour: undefined, TZ: location }).ask('secret leaked shop/panel'));
+    expect(await preview()).not.toContain('as Vault-only');
+    expect(await preview('not-secret')).toContain('as Vault-only');
+  });
+
   test('lists a leaked setting until someone confirms that it is one', async () => {
     const harness = withWorkloads(openHarness(), 'shop/panel');
     harness.vault.put('shop/panel', { TZ: canary }, {}, 1);

@@ -21,7 +21,7 @@ const cells = {
 } satisfies Record<string, (entry: Entry, listing: Listing) => string>;
 
 export const legend: readonly string[] = [
-  'Age: days since the oldest key changed. ~ marks an estimate, because Vault dates versions, not keys. ? means unknown.',
+  'Age: days since the oldest key changed. It may be an estimate, because Vault dates versions, not keys. ? means unknown.',
   'Due: the next rotation or expiry. Auto: whether the keys are rotated automatically. Apps: the workloads that use the Secret. ! marks a secret that needs attention.',
 ];
 
@@ -70,8 +70,8 @@ function stateCell(entry: Entry, listing: Listing): string {
 
 function ageCell(entry: Entry, { now }: Listing): string {
   if (entry.isIncomplete) return '?';
-  const { changedAt, isEstimate } = oldestKey(entry) ?? {};
-  return changedAt === undefined ? '–' : `${isEstimate ? '~' : ''}${daysSince(changedAt, now)}d`;
+  const { changedAt } = oldestKey(entry) ?? {};
+  return changedAt === undefined ? '–' : `${daysSince(changedAt, now)}d`;
 }
 
 function dueCell(entry: Entry, { now }: Listing): string {

@@ -295,6 +295,7 @@ function takeOverFields(
     referencesWithMetadata.length !== reads.length || (generated ?? isTruncated) !== undefined;
   return {
     ...(['Merge', 'CreateOrMerge'].includes(summary.creationPolicy) && { merges: true }),
+    ...(summary.creationPolicy === 'Orphan' && { isOrphan: true }),
     ...(summary.ready.status !== 'True' && hasOthers && { hasOtherSources: true }),
   };
 }

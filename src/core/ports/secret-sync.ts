@@ -221,6 +221,8 @@ export interface SyncedSecret extends ObjectName {
   readonly isPlain?: true;
   /** Set if it only adds keys to a Secret that something else may have made. */
   readonly merges?: true;
+  /** Set for `creationPolicy: Orphan`. */
+  readonly isOrphan?: true;
   /** Set while it is failing, if it also takes values from a generator or from outside the bot's mount. */
   readonly hasOtherSources?: true;
   /** Set if it reads the KV v2 mount through a store with `version: v1`. */

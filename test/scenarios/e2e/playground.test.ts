@@ -230,7 +230,7 @@ it('shows each secret’s age and due date on a phone, without scrolling sideway
   await say(page, '/secret list');
   const table = page.locator('pre', { hasText: /^Secret +Age +Due/ }).last();
   const lines = (await table.innerText()).split('\n');
-  expect(lines.join('\n')).toMatch(/home\/homarr ! +~?\d+d +\d+d ago/);
+  expect(lines.join('\n')).toMatch(/home\/homarr ! +\d+d +\d+d ago/);
   expect(lines.join('\n')).toMatch(/media\/plex ! +\d+d +expires \dd/);
   expect(lines.join('\n')).toMatch(/media\/plex !.*\n +└ \S/);
   const [visible, whole] = await table.evaluate((pre) => [pre.clientWidth - 10, pre.scrollWidth - 20]);

@@ -17,6 +17,10 @@ export function leakLines({ leakedVersions = [], openLeak }: TargetedDelivery): 
   return [...lines, `Vault still has the leaked ${quoteIfWord(openLeak.key)}. ${step}`];
 }
 
+export function describeDeletion({ path, deleted = [] }: Pick<LeakedVersions, 'path' | 'deleted'>): string {
+  return `Deleted the leaked ${plural(deleted.length, 'version', 'versions')} ${listVersions(deleted)} of ${path}`;
+}
+
 function leakedVersionLines({
   path,
   deleted = [],
@@ -24,10 +28,9 @@ function leakedVersionLines({
   unproven,
   isRequested,
 }: LeakedVersions): readonly Text[] {
-  const versions = `${plural(deleted.length, 'version', 'versions')} ${listVersions(deleted)}`;
   const isKeyDeleted = isRequested && deleted.length > 0 && unproven?.code === 'protects-data';
   return [
-    ...(deleted.length === 0 ? [] : [`Deleted the leaked ${versions} of ${path}.`]),
+    ...(deleted.length === 0 ? [] : [`${describeDeletion({ path, deleted })}.`]),
     ...(isKeyDeleted
       ? [
           `Backups and stored data may still need the old ${listKeys(unproven.keys)}. A Vault admin can undelete it until it is destroyed.`,

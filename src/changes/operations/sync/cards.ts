@@ -13,6 +13,7 @@ import {
   deliveryCard,
   type StopReason,
 } from '../../delivery/cards/delivery.ts';
+import { describeDeletion } from '../../delivery/cards/kept-versions.ts';
 import { describeRestarts } from '../../delivery/cards/workloads.ts';
 import { otherHolder } from '../../delivery/inventory.ts';
 import { isUpToDate } from '../../delivery/state.ts';
@@ -24,6 +25,9 @@ import type { SyncState } from './state.ts';
 
 export function syncCard(fullState: SyncState, status: OperationStatus): Card {
   const canSee = visibilityFor(fullState, status);
+  const deletion = fullState.leakedVersions?.find(
+    ({ isRequested, deleted }) => isRequested && deleted?.length,
+  );
   const card = deliveryCard(fullState, status, (state) => ({
     working: { title: `Syncing ${state.target}` },
     newValue: 'the current value',
@@ -40,14 +44,13 @@ export function syncCard(fullState: SyncState, status: OperationStatus): Card {
           unsupportedPaths(state)),
     omitsUpToDateWorkloads: true,
     complete: () => ({
-      title: state.leakedVersions?.some(({ isRequested, deleted }) => isRequested && deleted?.length)
-        ? `Deleted leaked versions of ${state.target}`
-        : `${state.target} is up to date`,
+      title: deletion ? describeDeletion(deletion) : `${state.target} is up to date`,
       lines: restartLines(state),
     }),
   }));
   const left = status.phase === 'working' ? [] : stepsAfterCopy(fullState);
-  return left.length === 0 ? card : { ...card, lines: [...(card.lines ?? []), ...left] };
+  const lines = card.lines?.filter((line) => line !== `${card.title}.`) ?? [];
+  return left.length === 0 && deletion === undefined ? card : { ...card, lines: [...lines, ...left] };
 }
 
 /** The old Secret is still needed until the new one has synced. */

@@ -51,7 +51,12 @@ export function moveInCard(state: MoveInState, status: OperationStatus): Card {
     awaitedCopy: state.command,
     lines: [
       ...(state.from ? pathInstructions(state, state.from) : instructions(state)),
-      `Chatelaine will then sync, restart the app and verify its pods. ${state.from ? 'The old path stays as it is.' : 'Afterwards, stop whatever made the old Secret from updating it. If the ExternalSecret has `creationPolicy: Orphan`, removing the old source may delete the Secret. Run `sync` right afterwards.'}`,
+      `Chatelaine will then sync, restart the app and verify its pods. ${state.from ? 'The old path stays as it is.' : 'Afterwards, stop whatever made the old Secret from updating it.'}`,
+      ...(state.from || state.hasOrphan === false
+        ? []
+        : [
+            'With `creationPolicy: Orphan`, removing the old source may delete the Secret. Run `sync` right afterwards.',
+          ]),
       ['This request expires ', { time: until }, '.'],
     ],
   };

@@ -45,7 +45,8 @@ function editsOf(readers: readonly SyncedSecret[]): string {
 
 /** An edit that doesn't change the line leaves it valid. */
 async function renew(context: Context, all: readonly SyncedSecret[]): Promise<void> {
-  const { sources = [], paths, command, renewals = 0 } = context.state;
+  const { sources = [], paths, command, renewals = 0, hasOrphan } = context.state;
+  if (hasOrphan === false && all.some(({ isOrphan }) => isOrphan)) await context.save({ hasOrphan: true });
   const found = sources.flatMap(({ member, name }) =>
     all.filter((each) => formatObjectName(each) === member).map((reader) => ({ reader, name })),
   );

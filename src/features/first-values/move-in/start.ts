@@ -62,6 +62,7 @@ export async function startMoveIn(
   const state: MoveInState = {
     ...commonState(context, { app, offer }),
     secrets: [...new Set(sources.map(({ name }) => formatObjectName({ namespace: app[0].namespace, name })))],
+    hasOrphan: app.some(({ isOrphan }) => isOrphan),
     sources: sources.map(({ reader, name }) => ({ member: formatObjectName(reader), name })),
     isOnlyInPods: readers.some(({ secretHolds }) => secretHolds === 'nothing'),
     cluster,

@@ -20,6 +20,8 @@ export const MoveInState = z.strictObject({
   /** Set for a copy within Vault, which reads none of `secrets`. Unless it `isOwn`, only the requester may see it. */
   from: z.strictObject({ path: VaultPath, isOwn: z.boolean() }).optional(),
   isOnlyInPods: z.boolean(),
+  /** Whether a member has `creationPolicy: Orphan`. Absent if that isn't known. */
+  hasOrphan: z.boolean().optional(),
   cluster: ClusterName.optional(),
   mount: z.string(),
   /** `keys` is empty if only the Secret names them. */

@@ -117,7 +117,7 @@ describe('secret list', () => {
   test('marks the secret of a failing app, and fails with --exit-code', async () => {
     const answer = await report(withApp(backingOff()), 'secret list media --failing');
     expect([...(answer.table?.rows ?? [])]).toEqual([
-      ['media/sonarr !', '~0d', '–', 'no', '1', 'workload failing'],
+      ['media/sonarr !', '0d', '–', 'no', '1', 'workload failing'],
     ]);
     expect(answer.result).toMatchObject({ workloads: failingSonarr, skippedWorkloads: 0 });
     expect([exitCodeOf(answer), isFailing(answer)]).toEqual([0, true]);

@@ -38,6 +38,18 @@ test.each([[['#JWT_SECRET']], [[app]]])(
   },
 );
 
+test.each([true, undefined])('the warning about Orphan follows the policy: %s', async (isOrphan) => {
+  const { text } = await openRunning(['#JWT_SECRET'], { secret: { isOrphan } }).copy();
+  expect(text.includes('may delete the Secret')).toBe(isOrphan === true);
+});
+
+test('the warning about Orphan appears once the policy is set', async () => {
+  const { copy, harness, lastCard } = openRunning(['#JWT_SECRET']);
+  await copy();
+  harness.cluster.add(waitingSecret(app, [`${app}#JWT_SECRET`], { editedAt: Date.now(), isOrphan: true }));
+  await waitFor(() => shownText(lastCard()).includes('may delete the Secret'), 'the warning', 20_000);
+});
+
 const requestIn = (card) => /--request (\S+)-\w+/.exec(shownText(card))[1];
 
 async function openCorrected(secret = 'notebook') {

@@ -56,7 +56,8 @@ describe('an entered value without a check', () => {
     expect(preview.fields.map(({ label }) => label)).toEqual(['Delete old versions']);
     expect(await harness.ask(preview.actions[0].command)).toMatchObject({
       state: 'success',
-      title: `Deleted leaked versions of ${path}`,
+      title: expect.stringMatching(/^Deleted the leaked .*v7 of /),
+      lines: expect.not.arrayContaining([expect.stringContaining('Deleted')]),
     });
     expect(isReadable(7)).toBe(false);
   });

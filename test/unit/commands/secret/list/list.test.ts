@@ -35,7 +35,7 @@ describe('secret list', () => {
     expect(card.state).toBe('info');
     expect([...(card.table?.rows ?? [])][0]).toEqual([
       'security/dex !',
-      '~0d',
+      '0d',
       '–',
       'no',
       '0',
@@ -163,7 +163,7 @@ describe('the inventory', () => {
     expect(await rowsOf(harness, 'media --sort age')).toEqual([
       ['media/sonarr !', '100d', '70d ago', 'no', '0', 'overdue'],
       ['media/jellyfin', '40d', 'in 50d', 'yes', '1', ''],
-      ['media/gallery', '~0d', '–', 'no', '0', ''],
+      ['media/gallery', '0d', '–', 'no', '0', ''],
     ]);
     const home = await harness.ask('secret list home');
     expect(home).toMatchObject({

@@ -289,7 +289,7 @@ function constantsOf({ templateTexts }: SecretSummary): Pick<SyncedSecret, 'cons
 function takeOverFields(
   summary: SecretSummary,
   reads: readonly SecretRead[],
-): Pick<SyncedSecret, 'merges' | 'hasOtherSources'> {
+): Pick<SyncedSecret, 'merges' | 'isOrphan' | 'hasOtherSources'> {
   const { references, referencesWithMetadata = references, generated, isTruncated } = summary;
   const hasOthers =
     referencesWithMetadata.length !== reads.length || (generated ?? isTruncated) !== undefined;

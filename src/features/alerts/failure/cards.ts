@@ -79,7 +79,7 @@ function repairLine(incident: FailureIncident): Text {
 }
 
 /**
- * Returns the buttons that fix the failure. If Vault lacks a key, they provide its value. Any other cause
+ * Returns the buttons that fix the failure, and their warnings. If Vault lacks a key, they provide its value. Any other cause
  * must be fixed outside the bot, and a sync would be refused or fail until then.
  */
 function repairOffer(incident: FailureIncident): Partial<ReturnType<typeof alertOffer>> {

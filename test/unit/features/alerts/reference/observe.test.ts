@@ -73,9 +73,9 @@ test.each([
   [['flux-system'], false],
 ])('the alert about an app from %j only warns of an unknown origin', async (reviewed, isWarned) => {
   const world = Object.assign(open(), { reviewed });
-  world.cluster.add(externalSecret('home/shop', ['home/shop'], { isPlain: true }));
   const [incident] = await world.after(0, 1);
-  expect(JSON.stringify(referenceCard(incident).lines).includes('may not come from Git')).toBe(isWarned);
+  const { lines } = referenceCard({ ...incident, reason: { ...incident.reason, cause: 'not-in-vault' } });
+  expect(JSON.stringify(lines).includes('may not come from Git')).toBe(isWarned);
 });
 
 test('the incident ends once the workload has stayed ready', async () => {

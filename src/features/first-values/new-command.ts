@@ -33,7 +33,7 @@ import {
   ownershipQuestion,
 } from './offer/cards.ts';
 import { isUnaskedGuess, needsAnswer, needsNewApp, type OfferedKey } from './offer/keys.ts';
-import { keysOfOffer } from './offer/offer.ts';
+import { keysOfOffer, type Offer } from './offer/offer.ts';
 import { type FoundOffer, findOffer, isFromScript } from './offer/request.ts';
 import { type ProvideContext, provideValues } from './write/start.ts';
 
@@ -109,12 +109,15 @@ function namedSource(
   });
 }
 
+function isAlertToken(offer: Offer, token: string, isFromGit: boolean): boolean {
+  const keys = keysOfOffer(offer).map(({ name }) => name);
+  return token === alertOffer(offer.target, keys, isFromGit).token;
+}
+
 /** Whether the offer has a question or a warning that neither an alert nor a later question shows. */
-function mustBeSeen(
-  { app, offer: { unplaced, similar, running, paths } }: FoundOffer,
-  warnings: readonly unknown[],
-): boolean {
-  if (warnings.length > 0) return true;
+function mustBeSeen({ app, offer }: FoundOffer, token: string, warnings: readonly unknown[]): boolean {
+  const { isFromGit, unplaced, similar, running, paths } = offer;
+  if (warnings.length > 0 || (!isFromGit && isAlertToken(offer, token, true))) return true;
   const mayLackMore = paths.some(
     ({ keys, isOpenEnded }) => keys.length === 0 || (isOpenEnded && app.some(hasNeverSynced)),
   );
@@ -149,9 +152,7 @@ async function showOffer(
     args,
     actor.surface === 'slack' ? 'person' : 'script',
   );
-  const names = keysOfOffer(offer).map(({ name }) => name);
-  const hasWarned = provide === alertOffer(offer.target, names, false).token;
-  const isFromAlert = hasWarned || provide === alertOffer(offer.target, names, true).token;
+  const isFromAlert = [false, true].some((isFromGit) => isAlertToken(offer, provide, isFromGit));
   const changed =
     provide === showOnly || isFromAlert
       ? []
@@ -162,8 +163,7 @@ async function showOffer(
       : [],
   );
   const hints = (await Promise.all(similar)).flat();
-  const isOriginSeen = hasWarned || offer.isFromGit;
-  if (isFromAlert && isOriginSeen && !mustBeSeen(current, [...hints, ...found, ...gaps]))
+  if (isFromAlert && !mustBeSeen(current, provide, [...hints, ...found, ...gaps]))
     return provideFirstValues(context, { ...request, provide: offer.id });
   const lines = [...changed, ...hints, ...(card.lines ?? [])];
   return { card: { ...card, lines }, offer: offerFacts(withFormer, args) };

@@ -25,9 +25,10 @@ import type { SyncState } from './state.ts';
 
 export function syncCard(fullState: SyncState, status: OperationStatus): Card {
   const canSee = visibilityFor(fullState, status);
-  const deletion = fullState.leakedVersions?.find(
+  const requested = fullState.leakedVersions?.find(
     ({ isRequested, deleted }) => isRequested && deleted?.length,
   );
+  const deletion = requested && describeDeletion(requested);
   const card = deliveryCard(fullState, status, (state) => ({
     working: { title: `Syncing ${state.target}` },
     newValue: 'the current value',
@@ -44,13 +45,14 @@ export function syncCard(fullState: SyncState, status: OperationStatus): Card {
           unsupportedPaths(state)),
     omitsUpToDateWorkloads: true,
     complete: () => ({
-      title: deletion ? describeDeletion(deletion) : `${state.target} is up to date`,
+      title: deletion ?? `${state.target} is up to date`,
       lines: restartLines(state),
     }),
   }));
   const left = status.phase === 'working' ? [] : stepsAfterCopy(fullState);
-  const lines = card.lines?.filter((line) => line !== `${card.title}.`) ?? [];
-  return left.length === 0 && deletion === undefined ? card : { ...card, lines: [...lines, ...left] };
+  if (left.length === 0 && deletion === undefined) return card;
+  const repeated = card.title === deletion ? `${deletion}.` : undefined;
+  return { ...card, lines: [...(card.lines ?? []), ...left].filter((line) => line !== repeated) };
 }
 
 /** The old Secret is still needed until the new one has synced. */

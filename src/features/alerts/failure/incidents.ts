@@ -315,14 +315,15 @@ function missingOf(
   [first]: readonly Member[],
   { missing, fromGit }: FailureObservation,
 ): Pick<FailureIncident, 'missing' | 'isFromGit' | 'needsKeyNames' | 'isLost'> {
-  const keys = missing?.get(first?.name ?? '');
+  const keys = first && missing?.get(first.name);
+  if (first === undefined || keys === undefined) return {};
   if (keys === 'lost') return { isLost: true };
-  const names = keys?.join(' ');
+  const names = keys.join(' ');
   if (names === '') return { needsKeyNames: true };
   // Drop a list that is too long to store. Truncating it could cut a key's name short, and the alert would then offer
   // to set the wrong key.
-  if (names === undefined || names.length > 300) return {};
-  return { missing: names, ...(fromGit?.includes(first?.name ?? '') && { isFromGit: true }) };
+  if (names.length > 300) return {};
+  return { missing: names, ...(fromGit?.includes(first.name) && { isFromGit: true }) };
 }
 
 function startIncident(

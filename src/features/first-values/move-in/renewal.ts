@@ -21,11 +21,13 @@ export function watchSpecs(context: Context): () => Promise<void> {
   // A spec may have changed while no bot pod was watching.
   let known = context.takenOver > 0 ? '' : editsOf(readersOf(context));
   return async () => {
-    const { from, entry } = context.state;
+    const { from, entry, hasOrphan } = context.state;
     const readers = readersOf(context);
     const edits = editsOf(readers);
     if (edits === known || from !== undefined || entry?.seen.length) return;
     try {
+      if (hasOrphan === false && readers.some(({ isOrphan }) => isOrphan))
+        await context.save({ hasOrphan: true });
       await renew(context, readers);
       known = edits;
     } catch (error) {
@@ -45,8 +47,7 @@ function editsOf(readers: readonly SyncedSecret[]): string {
 
 /** An edit that doesn't change the line leaves it valid. */
 async function renew(context: Context, all: readonly SyncedSecret[]): Promise<void> {
-  const { sources = [], paths, command, renewals = 0, hasOrphan } = context.state;
-  if (hasOrphan === false && all.some(({ isOrphan }) => isOrphan)) await context.save({ hasOrphan: true });
+  const { sources = [], paths, command, renewals = 0 } = context.state;
   const found = sources.flatMap(({ member, name }) =>
     all.filter((each) => formatObjectName(each) === member).map((reader) => ({ reader, name })),
   );

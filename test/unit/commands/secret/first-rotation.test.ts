@@ -18,7 +18,7 @@ test.each([
   expect(harness.vault.secrets.get('media/sonarr')?.versions.at(-1)?.get('token')).toBe(canary);
 });
 
-test.each(['secret rotate media/son*', 'secret leaked media/sonarr', 'secret leaked media'])(
+test.each(['secret rotate media/son*', 'secret leaked media/sonarr', 'secret leaked media --key token'])(
   '%s gives the warnings when it offers to mark values as Vault-only',
   async (line) => {
     const card = await openHarness().ask(line);

@@ -30,7 +30,7 @@ export class VaultOutline {
 
   /** Returns the key names of one version of a secret. A missing or deleted secret has no keys. */
   keys(path: VaultPath, version: number | 'current'): Promise<KeyTree | undefined> {
-    return this.#once(`keys ${path} ${version}`, new Map(), async () =>
+    return this.#once<KeyTree>(`keys ${path} ${version}`, new Map(), async () =>
       treeOf(await this.#vault.versionKeys(path, version, this.#call)),
     );
   }

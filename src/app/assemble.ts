@@ -21,7 +21,7 @@ import { createOperations } from '../engine/operations.ts';
 import type { RecordStore } from '../engine/records/records.ts';
 import type { Signer } from '../engine/records/signature.ts';
 import { mountViews, openStoredView } from '../engine/views.ts';
-import type { OperationSources, ValueWriter } from '../features/feature.ts';
+import type { Feature, OperationSources, ValueWriter } from '../features/feature.ts';
 import { createDispatcher } from '../interfaces/dispatcher/dispatcher.ts';
 import type { Dispatcher } from '../interfaces/dispatcher/dispatcher-interface.ts';
 import { createRequestStore, type RequestStore } from '../interfaces/web/one-time-links.ts';
@@ -187,7 +187,6 @@ export async function assemble(
       pendingValues,
     };
   };
-  const handlers = { set: handleSetValues, ...fromFeatures(({ valueHandlers }) => valueHandlers) };
   return {
     dispatcher: dispatcherWithVaultCli(dispatcher, connections.productOf),
     metrics,
@@ -201,7 +200,7 @@ export async function assemble(
     home,
     connections,
     valueHandlers: new Map(
-      Object.entries(handlers).map(([kind, create]): [string, ValueHandler] => [
+      Object.entries(valueHandlers).map(([kind, create]): [string, ValueHandler] => [
         kind,
         async (entered, call) => create(writerIn(entered.request.view))(entered, call),
       ]),
@@ -213,6 +212,12 @@ export async function assemble(
     },
   };
 }
+
+/** Creates the handler of each kind of request on the one-time page. */
+export const valueHandlers: NonNullable<Feature['valueHandlers']> = {
+  set: handleSetValues,
+  ...fromFeatures((feature) => feature.valueHandlers),
+};
 
 /** Lists every kind of operation, so that any bot pod can resume any of them, and the rule that starts a rollback. */
 export function operationKinds(

@@ -2,11 +2,10 @@
 
 import { randomBytes } from 'node:crypto';
 import { commands } from '../../commands/index.ts';
-import { operationKinds } from '../../src/app/assemble.ts';
+import { operationKinds, valueHandlers } from '../../src/app/assemble.ts';
 import { featureParts } from '../../src/app/features.ts';
 import type { DeliveringOperation } from '../../src/changes/delivery/deliveries.ts';
 import type { OwnLoginRestore } from '../../src/changes/operations/restore/write.ts';
-import { handleSetValues } from '../../src/changes/operations/set/set.ts';
 import { PendingValues } from '../../src/changes/write/pending-values.ts';
 import type { BotCommand } from '../../src/core/cards/bot-command.ts';
 import type { Card, CommandReply } from '../../src/core/cards/card.ts';
@@ -23,8 +22,6 @@ import type { RunningOperations } from '../../src/engine/operations.ts';
 import { permissionsFrom } from '../../src/engine/permissions/check-permission.ts';
 import { type Grant, type Permission, permissionNames } from '../../src/engine/permissions/permissions.ts';
 import type { RecordStore } from '../../src/engine/records/records.ts';
-import { handleFirstValues } from '../../src/features/first-values/write/start.ts';
-import { bootstrapValueHandler } from '../../src/features/pull-requests/plan/bootstrap-values.ts';
 import type { Command } from '../../src/interfaces/dispatcher/command.ts';
 import { createDispatcher } from '../../src/interfaces/dispatcher/dispatcher.ts';
 import type { Dispatcher, ParseResult } from '../../src/interfaces/dispatcher/dispatcher-interface.ts';
@@ -253,17 +250,14 @@ export function openHarness(
     settings: { ...settings, ...options.settings },
     operations,
     pendingValues: hand,
+    records,
+    gitops,
     clock,
   };
-  const takes: Readonly<Record<string, ValueHandler>> = {
-    set: handleSetValues(writer),
-    'first-values': handleFirstValues({ ...writer, records }),
-    new: bootstrapValueHandler({ ...view, operations, gitops }),
-  };
   const take: ValueHandler = (brought, call) => {
-    const handler = takes[brought.request.kind];
-    if (handler === undefined) throw new Error(`nobody takes values for ${brought.request.kind}`);
-    return handler(brought, call);
+    const create = valueHandlers[brought.request.kind];
+    if (create === undefined) throw new Error(`nobody takes values for ${brought.request.kind}`);
+    return create(writer)(brought, call);
   };
   const dispatcher = createDispatcher({
     ...featureParts,

@@ -18,7 +18,7 @@ import { timeoutSignal } from '../../support/fast-clock.ts';
 import { fetchOnce } from '../../support/fetch-once.ts';
 import { waitFor } from '../../support/until.ts';
 import { type App, withApps } from './apps.ts';
-import { ask, askForForm } from './ask.ts';
+import { ask, askForForm, nextCard } from './ask.ts';
 import { keepObjects, keptPlaces, ownTokens, receivedPlaces, secretValues } from './everywhere.ts';
 import { findLeaks, formsOf, type Place, type SearchedValue } from './find-leaks.ts';
 
@@ -333,7 +333,14 @@ describe('every command under every fault', () => {
   test('submits a form', async () => {
     await askForForm(world, '/secret rotate');
     await world.slack.suggest({ user: people.admin, actionId: 'field:target', value: 'calm' });
-    world.slack.closeView(people.admin);
+    const before = world.vault.read('media/calm')?.version ?? 0;
+    const answer = nextCard(world, { about: 'Rotated' });
+    await world.slack.submit({
+      user: people.admin,
+      values: { 'field:target': 'media/calm', 'field:properties': ['api-key'] },
+    });
+    expect((await answer('the form')).text).toContain('media/calm');
+    expect(world.vault.read('media/calm')?.version).toBeGreaterThan(before);
   });
 });
 

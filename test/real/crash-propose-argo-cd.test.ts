@@ -8,12 +8,6 @@ testProposalCrashes({
   servers: argoCdServers,
   // A closed pull request never reaches the deployer, so the run with Flux covers those cases.
   selects: ({ scenario }) => scenario !== 'closed',
-  // The one effect that differs from the run with Flux.
-  samples: ({ traps }) =>
-    traps.some(
-      ({ effect, injectedFault }) =>
-        injectedFault === 'kill' && effect.name === 'the deployer is asked to fetch',
-    ),
   async seed(cluster) {
     const { adminApi, argoCd, gitea } = cluster;
     const homelab = await hostRepository(cluster, { 'README.md': 'Each app has its own Application.\n' });

@@ -33,8 +33,6 @@ async function deploy({ adminApi, flux }: GitopsCluster, app: string): Promise<(
 testProposalCrashes({
   missing: await whyNot('gitea'),
   servers: gitopsServers,
-  // A new secret has most of the effects. test/scenarios/crash/propose covers every call of the other proposals on mocks.
-  samples: ({ scenario, isAway }) => scenario === 'live' && isAway !== true,
   async seed(cluster) {
     const files = { 'kubernetes/base/configmap.yaml': configMap };
     const homelab = await seedHomelab(cluster, { files, path: 'kubernetes/base' });

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { isFullRun } from '../support/sample.ts';
 import { until } from './servers/until.ts';
 
 /* Black-box tests of `npm run playground -- --real`, run as a separate process. */
@@ -57,7 +58,7 @@ async function nothingIsLeft(): Promise<void> {
   });
 }
 
-describe('the playground on real servers', () => {
+describe.runIf(isFullRun)('the playground on real servers', () => {
   test('verifies a rotation, merges a new secret after approval, and leaves nothing behind', async () => {
     const rotation = ['--say', '/secret rotate media/jellyfin api-key'];
     const proposal = ['--say', '/secret new media/jellyseerr api-key --category application'];

@@ -9,7 +9,7 @@ import { channels, people } from '../../playground/slack/seed.ts';
 import type { Entry } from '../../playground/slack/shapes.ts';
 import { namesOf, showEntry } from '../../playground/text-client.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
-import { sample } from '../support/sample.ts';
+import { isFullRun } from '../support/sample.ts';
 import type { BotProcess } from '../support/start-bot.ts';
 import { addLeaseNamespace, type BotSite, expireLeases } from './bot-world.ts';
 import { numberIn } from './follow-cards.ts';
@@ -66,8 +66,6 @@ interface CrashSetup<Servers extends { readonly gitea: true }> {
   readonly seed: (cluster: ClusterWith<Servers>) => Promise<Deployed>;
   /** Selects the cases to run. Default: all. */
   readonly selects?: (each: Case) => boolean;
-  /** Which of those cases every change runs. */
-  readonly samples: (each: Case) => boolean;
 }
 
 /**
@@ -83,12 +81,13 @@ interface Lane extends Stage {
   passed: Received[];
 }
 
-/** Registers the crash tests for one deployer. */
+/** Registers the crash tests for one deployer. Only a full run has them, because test/scenarios/crash covers mocks. */
 export function testProposalCrashes<const Servers extends { readonly gitea: true }>(
   setup: CrashSetup<Servers>,
 ): void {
-  const { missing, servers, seed, samples, selects = () => true } = setup;
-  const selected = sample(cases.filter(selects), samples);
+  const { servers, seed, selects = () => true } = setup;
+  const missing = isFullRun ? setup.missing : 'only the full run has these tests';
+  const selected = cases.filter(selects);
   const baselines = calm.filter(({ scenario }) => selected.some((each) => each.scenario === scenario));
   const namespaces = selected.slice(0, 3).map((_, index) => `chatelaine-${index}`);
   const lanes: Lane[] = [];

@@ -34,13 +34,17 @@ jobs:
       - run: npm ci
       # This empties dist/, so it must run before the release files are written there.
       # package.json is private, so that nobody publishes a clone by accident. Provenance requires the repository's URL.
+      # The dependencies are in the bundle, so an installation needn't fetch them.
       - id: pack
         run: |
-          npm pkg delete private
-          npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
           npm pack --pack-destination "$RUNNER_TEMP"
-          git restore package.json
           cd "$RUNNER_TEMP"
+          tar -xzf chatelaine-*.tgz
+          cd package
+          npm pkg delete private dependencies scripts
+          npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
+          npm pack --pack-destination ..
+          cd ..
           echo "checksum=$(sha256sum chatelaine-*.tgz)" >> "$GITHUB_OUTPUT"
       # Registries accept only lowercase names.
       - id: names

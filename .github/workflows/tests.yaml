@@ -60,6 +60,18 @@ jobs:
       - run: .ci/run $TIER
       # The tests with real pods need root, so the previous step skipped them.
       - run: sudo env "PATH=$PATH:/usr/sbin" "XDG_CACHE_HOME=$HOME/.cache" "FULL_RUN=$FULL_RUN" .ci/run $TIER pods
+  # An advisory can appear without any commit, so it fails the daily run instead of an unrelated change.
+  audit:
+    name: Audit
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with: { node-version: 24 }
+      - run: npm audit --omit=dev
   image:
     name: Image
     runs-on: ubuntu-24.04

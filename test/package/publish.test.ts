@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runStep, type StepResult } from './workflow-step.ts';
 
-const manifest = '{"name":"chatelaine","version":"1.2.0","private":true}';
+const manifest = '{"name":"chatelaine","version":"1.2.0","private":true,"dependencies":{"zod":"4.0.0"}}';
 const tarball = 'chatelaine-1.2.0.tgz';
 const github = {
   GITHUB_SERVER_URL: 'https://github.com',
@@ -19,7 +19,6 @@ let folder = '';
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'chatelaine-publish-'));
   await writeFile(join(folder, 'package.json'), manifest);
-  execFileSync('sh', ['-c', 'git init --quiet && git add package.json'], { cwd: folder });
   const env = { ...github, RUNNER_TEMP: folder, GITHUB_OUTPUT: join(folder, 'output'), CI: 'true' };
   const { code, output } = await runStep('release.yaml', 'npm pack', { cwd: folder, env });
   expect(code, output).toBe(0);
@@ -36,7 +35,7 @@ async function publish(variable: string, download: string = tarball): Promise<St
   });
 }
 
-test('the tarball isn’t private, and names the repository as GitHub spells it', () => {
+test('the tarball isn’t private, has no dependencies, and names the repository as GitHub spells it', () => {
   const packed = execFileSync('tar', ['-xzOf', tarball, 'package/package.json'], { cwd: folder });
   expect(JSON.parse(String(packed))).toEqual({
     name: 'chatelaine',

@@ -99,7 +99,8 @@ test('a release waits for every test job, also on real pods', () => {
     tests: { uses: './.github/workflows/tests.yaml' },
     publish: { needs: 'tests' },
   });
-  expect(Object.values(read('tests.yaml').jobs).filter((job) => 'if' in job)).toEqual([]);
+  const { audit: _daily, ...jobs } = read('tests.yaml').jobs;
+  expect(Object.values(jobs).filter((job) => 'if' in job)).toEqual([]);
   expect(commandsOf('tests.yaml', 'tests')).toMatch(/^\.ci\/run \$TIER\nsudo .* \.ci\/run \$TIER pods$/m);
 });
 

@@ -17,27 +17,17 @@ COPY src ./src
 # Without --playground, so that the image contains no simulated servers.
 RUN node scripts/build.ts
 
-# V8's code cache shortens startup. Only the Node.js that wrote it uses it, so this stage must have the same image as the
-# last one. An image for another architecture than the builder's starts without it.
-FROM --platform=$BUILDPLATFORM gcr.io/distroless/nodejs24-debian13:nonroot@sha256:b8cec4b2f2126ff7bd034ec9ac207ffb3272667dfdc48376e3b035d3270549ba AS cache
-COPY --from=build /src/package.json /src/
-COPY --from=build /src/scripts/write-code-cache.ts /src/scripts/
-COPY --from=build /src/src/app/code-cache.ts /src/src/app/
-COPY --from=build /src/dist/ /app/
-USER 0
-RUN ["/nodejs/bin/node", "/src/scripts/write-code-cache.ts", "/app"]
-
 # Some versions of Podman and Buildah pick the wrong platform for a later stage unless it names one.
 FROM --platform=$TARGETPLATFORM gcr.io/distroless/nodejs24-debian13:nonroot@sha256:b8cec4b2f2126ff7bd034ec9ac207ffb3272667dfdc48376e3b035d3270549ba
 WORKDIR /app
-COPY --from=cache /app/ ./
+COPY --from=build /src/dist/ ./
 COPY LICENSE /
 # For `chatelaine docs`, which looks next to the bundle's directory, as in the npm package.
 COPY README.md SECURITY.md CHANGELOG.md /
 COPY docs /docs
 COPY manifests /manifests
 ENV NODE_ENV=production CHATELAINE_CONFIG=/etc/chatelaine/chatelaine.yaml
-# glibc gives back what was needed for the start only. What V8 keeps is limited in src/main.ts.
+# glibc gives back what was needed for the start only. What V8 keeps is limited in src/app/run/bot.ts.
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=65536 MALLOC_TRIM_THRESHOLD_=65536
 USER 65532:65532
 ENTRYPOINT ["/nodejs/bin/node", "/app/chatelaine.js"]

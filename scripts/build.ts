@@ -45,23 +45,9 @@ async function buildLauncher(): Promise<readonly string[]> {
   return inputs;
 }
 
-/**
- * Bundles the bot and the CLI into main.js. The output is a classic script instead of an ES module, because V8's code
- * cache is only available for scripts. See src/app/code-cache.ts.
- */
+/** Bundles the bot and the CLI into main.js. */
 async function buildMain(): Promise<readonly string[]> {
-  const inputs = await bundle(
-    {
-      entryPoints: { main: 'src/main.ts' },
-      outdir,
-      format: 'cjs',
-      supported: { 'dynamic-import': false },
-      define: { 'import.meta.dirname': '__dirname' },
-      banner: { js: '(function (require, __dirname) { "use strict";' },
-      footer: { js: '})' },
-    },
-    deferLibraries,
-  );
+  const inputs = await bundle({ entryPoints: { main: 'src/main.ts' }, outdir }, deferLibraries);
   const reader = inputs.find((path) => /^src\/(?:worker|app\/write)\//.test(path));
   if (reader !== undefined)
     throw new Error(`The bot's bundle must not contain ${reader}, which reads values.`);

@@ -10,8 +10,6 @@ import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { compileBundle } from './app/code-cache.ts';
 import { version } from './version.ts';
 
 /** The text of `chatelaine --help`. The build generates it from the command schemas. */
@@ -34,10 +32,10 @@ function launch(args: readonly string[]): void {
 function loadBundle(isPlayground: boolean): void {
   const entry = new URL('playground/main.js', import.meta.url);
   // The image has no playground. There, the main bundle reports that it is missing.
-  if (isPlayground && existsSync(fileURLToPath(entry))) {
+  if (isPlayground && existsSync(entry)) {
     process.argv.splice(2, 1);
     void import(entry.href);
-  } else compileBundle(fileURLToPath(new URL('main.js', import.meta.url))).run();
+  } else void import(new URL('main.js', import.meta.url).href);
 }
 
 /**

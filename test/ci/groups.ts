@@ -176,7 +176,11 @@ export const groups: Readonly<Record<string, Group>> = {
     ],
   },
   cli: {
-    changes: ['src/{app/{connect,own-login,read-only},interfaces/terminal}/**', 'src/main.ts', 'README.md'],
+    changes: [
+      'src/{app/{connect,own-login,read-only,run},interfaces/terminal}/**',
+      'src/{main,process}.ts',
+      'README.md',
+    ],
     tests: [
       'scenarios/e2e/first-use',
       'unit/app/read-only',
@@ -186,7 +190,7 @@ export const groups: Readonly<Record<string, Group>> = {
   package: {
     changes: [
       '{.github,scripts}/**/*.{js,ts,yaml}',
-      'src/{launcher,main,version,write,app/code-cache,interfaces/terminal/packaged-files}.ts',
+      'src/{launcher,main,process,version,write,app/run/*,interfaces/terminal/packaged-files}.ts',
       '{.dockerignore,Dockerfile,README.md}',
     ],
     tests: ['package/!(without-features)', 'package/bundle/*', 'real/release', 'unit/scripts/image'],

@@ -36,6 +36,7 @@ const exceptions = { 'src/setup/config/problems/fleet.ts': 'src/adapters/clients
 const entryPoints = [
   'src/launcher.ts',
   'src/main.ts',
+  'src/process.ts',
   'src/app.ts',
   'src/worker.ts',
   'src/write.ts',

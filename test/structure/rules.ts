@@ -112,9 +112,8 @@ export const standInsHoldNoSecretValue: Rule = ({ path, imports }) =>
 
 /** Only the entry points and the configuration loader read environment variables. */
 export const readsNoEnvironment: Rule = ({ path, code }) => {
-  const may = ['src/main.ts', 'src/worker.ts', 'src/setup/config', 'playground/main.ts'].some((place) =>
-    isIn(path, place),
-  );
+  const entry = ['src/main.ts', 'src/process.ts', 'src/app/run', 'src/worker.ts', 'playground/main.ts'];
+  const may = [...entry, 'src/setup/config'].some((place) => isIn(path, place));
   return !may && /\bprocess\s*\.\s*env\b|\bprocess\s*\[\s*'env'/.test(code)
     ? [`${path} reads process.env`]
     : [];

@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { withLock } from '../real/servers/cache.ts';
 import { lazyCollector } from '../real/servers/go.ts';
 
-/** The bot as one file with a code cache. It starts eight times as fast as the sources. */
+/** The bot as one file. It starts several times as fast as the sources. */
 export interface Bundle {
   readonly program: string;
   readonly env: Readonly<Record<string, string>>;
@@ -41,7 +41,6 @@ export async function buildBundle(): Promise<Bundle> {
       env: lazyCollector,
     });
     if (stderr !== '') throw new Error(`the build complained:\n${stderr}`);
-    await run(process.execPath, [join(scripts, 'write-code-cache.ts'), dirname(program)], { env: {} });
     await writeFile(done, '');
   });
   const remove = async (): Promise<void> => {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 export function buildBundle(checkout = join(import.meta.dirname, '../../..')): string {
   const folder = mkdtempSync(join(tmpdir(), 'chatelaine-bench-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
-  // Earlier releases have no code cache.
+  // The images of some earlier releases have a code cache.
   const scripts = ['scripts/build.ts', 'scripts/write-code-cache.ts'].filter((script) =>
     existsSync(join(checkout, script)),
   );

@@ -67,7 +67,6 @@ describe('the bundle', () => {
       'chatelaine.js',
       'libraries',
       'main.js',
-      expect.stringMatching(/^main\.js\..*\.cache$/),
       'mcp-protocol.js',
       'package.json',
       'worker.js',
@@ -144,20 +143,24 @@ describe('the bundle', () => {
 
   test('has a file for each export that it defers', async () => {
     const uses =
-      readFileSync(join(alone, 'main.js'), 'utf8').match(/\(loaded\d*\?\?=require\(.*?\)\)\.\w+/g) ?? [];
+      readFileSync(join(alone, 'main.js'), 'utf8').match(/\(loaded\d*\?\?=__require\(.*?\)\)\.\w+/g) ?? [];
     const reads = uses
       .filter((use) => !use.endsWith('.default'))
-      .map((use) => use.replace(/loaded\d*\?\?=/, ''));
+      .map((use) => use.replace(/loaded\d*\?\?=__/, ''));
     expect(reads).toContain('(require("./libraries/re2js.cjs")).RE2JS');
     const check = ['-p', `String([${reads.join()}].includes(undefined))`, '--input-type=commonjs'];
     expect(await run(check, alone)).toEqual({ code: 0, out: 'false\n', err: '' });
   });
 
-  test('has a code cache that V8 accepts', async () => {
-    // V8 rejects a cache if its flags differ, as they do in the test runner.
-    const check = `import { compileBundle } from '${join(root, 'src/app/code-cache.ts')}';
-      console.log(String(compileBundle('${join(alone, 'main.js')}').script.cachedDataRejected));`;
-    expect((await run(['--input-type=module', '--eval', check], alone)).out).toBe('false\n');
+  test('contains only packages that package.json declares for production', () => {
+    const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'));
+    const declared = Object.entries(packages)
+      .filter(([, { dev }]) => dev !== true)
+      .map(([path, { version: locked }]) => `${path.split('node_modules/').at(-1)} ${locked}`);
+    const licenses = readFileSync(join(alone, 'THIRD-PARTY-LICENSES.txt'), 'utf8');
+    const bundled = licenses.match(/^[@a-z]\S* \d+\.\d+\.\S+(?= \()/gm) ?? [];
+    expect(bundled).toContainEqual(expect.stringMatching(/^@slack\/bolt /));
+    expect(bundled.filter((each) => !declared.includes(each))).toEqual([]);
   });
 
   test('is ASCII, so V8 stores one byte per character', () => {

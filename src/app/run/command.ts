@@ -1,0 +1,205 @@
+/** Runs one of the bot's commands from a terminal, with a configuration file or the person's own access. */
+
+import { commands } from '../../../commands/index.ts';
+import { startTerminal } from '../../app.ts';
+import type { ValueFiles } from '../../changes/entry/terminal.ts';
+import { errorCard } from '../../core/cards/error-card.ts';
+import { systemClock } from '../../core/clock.ts';
+import { isKnownError } from '../../core/errors.ts';
+import { print, runCli } from '../../interfaces/terminal/cli.ts';
+import { type CliOptions, hasNoConfiguration } from '../../interfaces/terminal/command-line.ts';
+import { answerWithoutConfiguration, previewRequest } from '../../interfaces/terminal/help.ts';
+import { configuredCluster, type UsedCluster } from '../../interfaces/terminal/own-context.ts';
+import { openProgress } from '../../interfaces/terminal/progress.ts';
+import { openQuestions, type Questions } from '../../interfaces/terminal/questions.ts';
+import { worksReadOnly } from '../../interfaces/terminal/read-only-commands.ts';
+import type { TerminalStyle } from '../../interfaces/terminal/render-card.ts';
+import { exitCodes, reportError } from '../../interfaces/terminal/result.ts';
+import { createTerminalSurface } from '../../interfaces/terminal/terminal-surface.ts';
+import {
+  abortOnStop,
+  isInTerminal,
+  quietTerminal,
+  skipWasmOptimisation,
+  startOptions,
+  terminal,
+  terminalLog,
+  userFolder,
+} from '../../process.ts';
+import { loadConfiguration } from '../../setup/config/load.ts';
+import { restoreWithOwnLogin } from '../connect/own-login.ts';
+import { slackNames } from '../connect/slack-names.ts';
+import { withoutAgent } from '../connect/vault-cli.ts';
+import { doctorArguments, runDoctor } from '../doctor/doctor.ts';
+import { findInstallation } from '../features.ts';
+import { revokeFirst, stoppedEarly } from '../own-login/cards.ts';
+import type { RunWrite } from '../own-login/copy.ts';
+import { offerOwnLogin } from '../own-login/offer.ts';
+import { openOwnLoginMode } from '../own-login/own-login.ts';
+import { suggestionFormatter } from '../own-login/suggestions.ts';
+import { assertRequestNeedsNoBot, isForOwnLogin } from '../own-login/supported.ts';
+import { needsInstallation } from '../read-only/answers.ts';
+import { type CliMode, openReadOnlyMode } from '../read-only/read-only.ts';
+import { readValueFile } from '../value-file.ts';
+import { loadAndWrite, readyTimeoutMs } from './terminal-only.ts';
+
+export async function dispatch(options: CliOptions): Promise<number> {
+  const { config, output, words } = options;
+  // The doctor checks its own arguments, because `doctor` without `vault` isn't one of the bot's commands.
+  const doctorArgs = doctorArguments(words);
+  // It gets the configuration's path, so that it can report the file's errors as findings.
+  if (doctorArgs !== undefined)
+    return runDoctor(
+      { config, ...startOptions() },
+      { ...terminal, output, signal: abortOnStop() },
+      doctorArgs,
+    );
+  const answer = answerWithoutConfiguration(commands, words);
+  if (answer !== undefined) {
+    print({ ...terminal, output }, answer);
+    return answer.state === 'info' ? exitCodes.done : exitCodes.usage;
+  }
+  const chosen = offerOwnLogin(options, { commands, hasPerson: isInTerminal(), folder: userFolder() });
+  if (reportsLeakWithoutBot(options)) {
+    silenceBeforeQuestions(chosen);
+    print({ ...terminal, output }, revokeFirst);
+  }
+  try {
+    skipWasmOptimisation();
+    const signal = abortOnStop(chosen.ownLogin === undefined ? undefined : stoppedEarly);
+    const setup = hasNoConfiguration(chosen) ? await useOwnAccess(chosen, signal) : useConfiguration(config);
+    silenceBeforeQuestions(chosen);
+    return await runCommand(setup, chosen, signal);
+  } catch (error) {
+    // Print the error as JSON for the calling script, then rethrow it so that it is also written to standard error.
+    if (output === 'json' && isKnownError(error))
+      print({ ...terminal, output }, reportError(errorCard(error), error.code));
+    throw error;
+  }
+}
+
+function reportsLeakWithoutBot(options: CliOptions): boolean {
+  const { name, rawArgs } = previewRequest(commands, options.words);
+  const isReport = name === 'secret leaked' && isForOwnLogin(name, rawArgs);
+  return isReport && options.output === 'text' && hasNoConfiguration(options);
+}
+
+/** Even with `--yes`, a change may ask for a value. Any other command leaves what is typed ahead to the shell. */
+function silenceBeforeQuestions(options: CliOptions): void {
+  const { name, rawArgs, isDryRun } = previewRequest(commands, options.words);
+  const isChange = !isDryRun && isForOwnLogin(name, rawArgs);
+  if (isChange && options.ownLogin && hasNoConfiguration(options) && isInTerminal())
+    quietTerminal()?.silence();
+}
+
+function useConfiguration(file: string): CliMode {
+  const loaded = loadConfiguration(file, { terminal: true });
+  return { loaded, ownLogin: restoreWithOwnLogin(loaded, process.env) };
+}
+
+function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode> {
+  const { cluster, words, ownLogin, output } = options;
+  const { name: command, isDryRun, hasAnswers, rawArgs } = previewRequest(commands, words);
+  const isReadOnly = !hasAnswers && worksReadOnly(command, isDryRun);
+  const isOffered = isForOwnLogin(command, rawArgs);
+  if (!isReadOnly && ownLogin === undefined)
+    throw needsInstallation(command, findInstallation(userFolder()), isOffered);
+  if (!isReadOnly) assertRequestNeedsNoBot(command, rawArgs);
+  const access = { ...startOptions(), signal, env: process.env, folder: userFolder(), cluster, command };
+  if (ownLogin === undefined || !isOffered)
+    return openReadOnlyMode(access, {
+      hasOwnLogin: ownLogin !== undefined,
+      isBrief: styleFor(options).isBrief,
+    });
+  // The copy must reach the same Vault as the rest of this mode, which ignores an agent.
+  const runWrite: RunWrite = (line, stop) =>
+    loadAndWrite(cluster, line, AbortSignal.any([signal, stop]), withoutAgent(process.env));
+  return openOwnLoginMode({
+    ...access,
+    ...ownLogin,
+    output,
+    questions: questionsFor(options, signal),
+    runWrite,
+    readValueFile: readFileOrInput,
+  });
+}
+
+/** Asks on standard error, because standard output is only for the result. */
+function questionsFor(options: CliOptions, signal: AbortSignal): Questions {
+  return openQuestions({
+    clock: systemClock,
+    signal,
+    input: quietTerminal() ?? process.stdin,
+    write: terminal.writeError,
+    hasPerson: process.stdin.isTTY && process.stderr.isTTY,
+    style: styleFor(options),
+    interrupted: stoppedEarly,
+  });
+}
+
+const readFileOrInput: ValueFiles['read'] = (file, call) => readValueFile(file, process.stdin, call);
+
+function styleFor(options: CliOptions): TerminalStyle {
+  const isBrief =
+    options.output === 'text' && process.stdout.isTTY && process.stderr.isTTY && !options.isVerbose;
+  return {
+    ...terminal.style,
+    formatCommand: suggestionFormatter(
+      commands,
+      options,
+      options.words[1] === 'leaked' && hasNoConfiguration(options),
+    ),
+    cluster: options.cluster,
+    isBrief,
+  };
+}
+
+function usedCluster({ own, loaded }: CliMode, { cluster }: CliOptions): UsedCluster {
+  if (own === undefined) return configuredCluster(loaded.configuration.kubernetes);
+  return { ...cluster, context: own.connection.config.getCurrentContext() };
+}
+
+async function runCommand(
+  { adapt, adaptSurface = (surface) => surface, ...setup }: CliMode,
+  options: CliOptions,
+  signal: AbortSignal,
+): Promise<number> {
+  const { output, failIfUnhealthy, words } = options;
+  const style = { ...styleFor(options), cluster: usedCluster(setup, options) };
+  const steps = output === 'json' ? { write: () => undefined } : terminal;
+  const runner = await startTerminal(
+    { ...startOptions(), readValueFile: readFileOrInput, ...setup },
+    adaptSurface(
+      createTerminalSurface({
+        ...steps,
+        style,
+        redraws: process.stdout.isTTY,
+        listsSteps: options.ownLogin !== undefined,
+      }),
+    ),
+  );
+  // Interrupting the command doesn't stop its operation: closing the runner hands the operation over to the bot.
+  signal.addEventListener('abort', () => queueMicrotask(() => void runner.close()));
+  try {
+    // Continue even if the caches didn't fill: each command reports an unreachable cluster itself, and `vault status`
+    // works without the cluster.
+    const loading = runner.ready(AbortSignal.any([signal, AbortSignal.timeout(readyTimeoutMs)]));
+    const progress = openProgress(terminal.writeError, process.stderr.isTTY);
+    await progress.whileLoading(loading.catch(() => undefined));
+    return await runCli(
+      {
+        ...terminal,
+        style,
+        dispatcher: adapt?.(runner) ?? runner.dispatcher,
+        progress,
+        output,
+        signal,
+        failIfUnhealthy,
+        findName: slackNames(setup.loaded, terminalLog()),
+      },
+      words,
+    );
+  } finally {
+    await runner.close();
+  }
+}

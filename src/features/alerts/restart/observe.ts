@@ -4,7 +4,7 @@ import type { Replica } from '../../../core/ports/vault.ts';
 import { isoTime } from '../../../workflows/health/incident.ts';
 import type { Restart } from '../../../workflows/health/restarts.ts';
 
-const maxShortMs = 30_000;
+export const maxShortMs = 30_000;
 
 /** A node that goes down again within this time hasn't recovered, so its downtime continues. */
 const recoveryMs = 10_000;

@@ -30,6 +30,7 @@ import {
   describeShares,
   servedAgain,
 } from '../../../workflows/health/wording.ts';
+import { maxShortMs } from '../restart/observe.ts';
 import { newResync } from '../resync/progress.ts';
 import type { ServiceEvidence } from './evidence.ts';
 import { isRoutine, mayAwaitUnsealer } from './routine.ts';
@@ -74,7 +75,7 @@ export function updateSeals(stored: SealState, observation: Observation, rules: 
   const looping = observed.replicas.filter(
     (node) => rules.looping?.includes(node.name) && mayAwaitUnsealer(node),
   );
-  const excused = looping.map(({ name }) => name).filter((name) => observation.brieflyDown?.includes(name));
+  const excused = looping.filter((node) => isBrieflyDown(node, observation)).map(({ name }) => name);
   const state = excused.length > 0 ? endRecovered(observed, observation.at) : observed;
   const open = findOpenIncident(state);
   const severity = severityOf(before, state, observation.at);
@@ -90,6 +91,11 @@ export function updateSeals(stored: SealState, observation: Observation, rules: 
       ? updateRecovering(transition, rules)
       : updateOngoing({ ...transition, open: withDue(open, observation) }, severity);
   return { ...state, incidents: [...state.incidents.slice(0, -1), withResync(next, transition)] };
+}
+
+/** The stored time counts too, so that each new leader doesn't wait again before it reports a sealed standby. */
+function isBrieflyDown({ name, downSince }: ObservedReplica, { at, brieflyDown = [] }: Observation): boolean {
+  return brieflyDown.includes(name) && at - Date.parse(downSince ?? '') < maxShortMs;
 }
 
 /** A loop would keep one incident open for ever, and a lasting seal would only be one more reply in its thread. */

@@ -122,6 +122,13 @@ describe('in a restart loop', () => {
     expect(polls.see(31, sealed).alert?.number).toBe(last + 1);
   });
 
+  test('a change of leader doesn’t start those 30 seconds again', () => {
+    const polls = new Polls().restart(3).see(20, sealed);
+    polls.observer.forget();
+    expect(polls.see(10, sealed).alert).toBeUndefined();
+    expect(polls.see(1, sealed).alert?.mentionedAt).toBeDefined();
+  });
+
   test('a moment of health doesn’t start those 30 seconds again', () => {
     const polls = new Polls().restart(3).see(25, sealed).see(2, up).see(5, sealed);
     expect(polls.alert?.severity).toBe('emergency');

@@ -80,6 +80,16 @@ describe('metrics', () => {
     expect([...asked].filter((name) => !there.has(name))).toEqual([]);
   });
 
+  test('of a rejected Slack token make the shipped rule fire', async () => {
+    const text = readFileSync(
+      join(import.meta.dirname, '../../../../manifests/chart/files/alerts.yaml'),
+      'utf8',
+    );
+    expect(text).toMatch(/ChatelaineSilent\n.* or max\(chatelaine_slack_token_rejected\) == 1/);
+    const scraped = await metrics.read({ ...leader, isSlackTokenRejected: true });
+    expect(scraped).toContain('chatelaine_slack_token_rejected 1');
+  });
+
   test('of each cluster and Vault are all on the dashboard', async () => {
     const { types } = parseMetrics(await metrics.read(leader));
     const names = [...types.keys()].filter((name) => /^chatelaine_(?:cluster|other_vault)_/.test(name));

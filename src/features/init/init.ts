@@ -44,6 +44,7 @@ import {
 } from './survey-report.ts';
 import { findVaultCa, hasPrivateCa, vaultCaFile } from './vault/authority.ts';
 import { chooseNodeNames } from './vault/node-names.ts';
+import { asksAboutVaultOnce } from './vault/offer.ts';
 import { withDrafts } from './worker/drafts.ts';
 
 /**
@@ -119,7 +120,7 @@ function expectUsualQuestions({ prompt, ports }: InitOptions): void {
     worker: true,
     review: true,
     write: true,
-    setUpVault: hasLogin,
+    setUpVault: hasLogin && !asksAboutVaultOnce(prompt),
     vaultWrite: hasLogin,
   });
 }

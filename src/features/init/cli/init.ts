@@ -46,7 +46,7 @@ import { noAnswers, readAnswers } from '../interview/answers.ts';
 import { openPrompt, type Prompt, type PromptOptions } from '../interview/prompt.ts';
 import type { InitOptions, InitPorts } from '../options.ts';
 import { announceVault, type ConfiguredVault, findVaultTarget } from '../vault/target.ts';
-import { setUpVault, type VaultSetupResult } from '../vault/vault.ts';
+import { setUpVault, type VaultSetupOptions, type VaultSetupResult } from '../vault/vault.ts';
 import { type CheckOptions, createChecks } from './credential-checks.ts';
 import { keyLister } from './key-lister.ts';
 import { keyLocations } from './key-locations.ts';
@@ -178,7 +178,7 @@ async function runVaultSetup(
   name?: string,
 ): Promise<boolean> {
   const target = await findVaultTarget(prompt, checkout, name);
-  return (await setUpTarget(options, prompt, target, call)) !== 'unfinished';
+  return (await setUpTarget(options, target, { prompt, call })) !== 'unfinished';
 }
 
 function findVaultLogin(options: InstallOptions, prompt: Prompt): InitPorts['vault'] {
@@ -186,21 +186,20 @@ function findVaultLogin(options: InstallOptions, prompt: Prompt): InitPorts['vau
   if (address === undefined || readOwnToken(options.env) === undefined) return undefined;
   return {
     address,
-    setUp: (target, call) => setUpTarget(options, prompt, target, call),
+    setUp: (target, call, confirm) => setUpTarget(options, target, { prompt, call, confirm }),
     locations: (namespace) => keyLocations(() => openVaultSettings(options, namespace)),
   };
 }
 
 async function setUpTarget(
   options: InstallOptions,
-  prompt: Prompt,
   target: ConfiguredVault,
-  call: Call,
+  setup: Omit<VaultSetupOptions, 'target' | 'settings'>,
 ): Promise<VaultSetupResult> {
-  announceVault(prompt, target, readOwnAddress(options.env));
+  announceVault(setup.prompt, target, readOwnAddress(options.env));
   const settings = openVaultSettings(options, target.vaultNamespace);
   try {
-    return await setUpVault({ prompt, settings, target, call });
+    return await setUpVault({ ...setup, settings, target });
   } finally {
     await settings?.close();
   }

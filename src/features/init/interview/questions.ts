@@ -154,7 +154,9 @@ function findPeople(typed: string, people: readonly Person[]): Checked<readonly 
     if (matching[0] !== undefined) return matching[0];
     if (people.length === 0) {
       const isId = /^[UW][A-Z0-9]{2,20}$/.test(name);
-      return isId ? { id: name, name, handle: name } : `${quote(name)} is not a Slack user ID (U…)`;
+      return isId
+        ? { id: name, name, handle: name }
+        : `${quote(name)} is not a Slack user ID (U…). A name only works if init stores your Slack bot token`;
     }
     const close = closestMatch(
       name.toLowerCase(),

@@ -4,26 +4,38 @@ import type { Call } from '../../../core/async/call.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { count } from '../../../core/text.ts';
 import type { Configuration } from '../../../setup/config/schema/schema.ts';
-import type { Prompt } from '../interview/prompt.ts';
+import { type Prompt, skipsOptional } from '../interview/prompt.ts';
 import type { KeyLocations } from '../not-secret.ts';
 import type { ChosenSite } from '../site/choose.ts';
 import { type ConfiguredVault, vaultTargetOf } from './target.ts';
-import { type VaultSetupResult, vaultWriteQuestion } from './vault.ts';
+import { type VaultSetupOptions, type VaultSetupResult, vaultWriteQuestion } from './vault.ts';
 
 /** The Vault that the user's CLI is logged in to. */
 export interface VaultLogin {
   readonly address: string;
   /** Runs `init vault`. */
-  setUp(target: ConfiguredVault, call: Call): Promise<VaultSetupResult>;
+  setUp(
+    target: ConfiguredVault,
+    call: Call,
+    confirm?: VaultSetupOptions['confirm'],
+  ): Promise<VaultSetupResult>;
   locations(vaultNamespace: string | undefined): KeyLocations;
 }
 
 export type VaultSetupState = VaultSetupResult | 'skipped';
 
+function isSetUp(state: VaultSetupState): boolean {
+  return state === 'done' || state === 'unchecked' || state === 'snapshots-failed';
+}
+
 /** A Vault that needs no changes isn't asked about, so the answers file may still forbid writing to it. */
 export async function mayWriteToVault(prompt: Prompt, state: VaultSetupState): Promise<boolean> {
-  if (state !== 'done' && state !== 'unchecked' && state !== 'snapshots-failed') return false;
-  return !prompt.hasAnswer('vaultWrite') || (await prompt.confirm(vaultWriteQuestion));
+  return isSetUp(state) && (!prompt.hasAnswer('vaultWrite') || (await prompt.confirm(vaultWriteQuestion)));
+}
+
+/** A person sees the changes, and is then asked once. A pipe or an answers file may answer two questions. */
+export function asksAboutVaultOnce(prompt: Prompt): boolean {
+  return skipsOptional(prompt, 'setUpVault') && !prompt.hasAnswer('vaultWrite');
 }
 
 interface VaultOffer {
@@ -41,18 +53,39 @@ export async function offerVaultSetup(
   { site, installation }: ChosenSite,
 ): Promise<VaultSetupState> {
   if (login === undefined || configuration === undefined) return 'skipped';
+  const where = `the Vault at ${login.address}`;
+  const keys = count(notSecret, 'key');
+  const warning = `That must be the Vault that the cluster reaches at ${configuration.vault.address}.`;
+  const recording = notSecret === 0 ? '' : ` Once Vault is set up, init records ${keys} there as not secret.`;
+  const target = (): ConfiguredVault =>
+    vaultTargetOf(configuration, site.namespace, { values: installation?.values });
   try {
-    const isWanted = await prompt.confirm({
-      key: 'setUpVault',
-      ask: `Set up the bot’s policies and roles in the Vault at ${login.address} now?`,
-      hint: `That must be the Vault that the cluster reaches at ${configuration.vault.address}. You will see the changes first.${notSecret === 0 ? '' : ` Once Vault is set up, init records ${count(notSecret, 'key')} there as not secret.`}`,
-      default: prompt.isInteractive,
+    if (!asksAboutVaultOnce(prompt)) {
+      const isWanted = await prompt.confirm({
+        key: 'setUpVault',
+        ask: `Set up the bot’s policies and roles in ${where} now?`,
+        hint: `${warning} You will see the changes first.${recording}`,
+        default: prompt.isInteractive,
+      });
+      return isWanted ? await login.setUp(target(), call) : 'skipped';
+    }
+    let isAgreed: boolean | undefined;
+    prompt.say('', `Checking the bot’s policies and roles in ${where}.`);
+    const state = await login.setUp(target(), call, async () => {
+      const ask = `Apply the changes to ${where} now, using your token?`;
+      const hint = `${warning} ${vaultWriteQuestion.hint}${recording}`;
+      isAgreed = await prompt.confirm({ ...vaultWriteQuestion, ask, hint });
+      return isAgreed;
     });
-    if (!isWanted) return 'skipped';
-    return await login.setUp(
-      vaultTargetOf(configuration, site.namespace, { values: installation?.values }),
-      call,
-    );
+    // A Vault that needs no changes may still be the wrong one for the keys.
+    if (notSecret > 0 && isSetUp(state))
+      isAgreed ??= await prompt.confirm({
+        key: 'vaultWrite',
+        ask: `Record ${keys} as not secret in ${where}?`,
+        hint: warning,
+        default: true,
+      });
+    return isAgreed === false && state !== 'snapshots-declined' ? 'skipped' : state;
   } catch (error) {
     if (!isKnownError(error)) throw error;
     prompt.say('', `✗ Couldn’t finish setting up Vault: ${error.problem}. ${error.next}`);

@@ -13,6 +13,8 @@ export interface VaultSetupOptions {
   readonly target: VaultSetupTarget;
   /** Undefined if the user has no token. The commands are then only printed. */
   readonly settings: VaultSettings | undefined;
+  /** Asks whether to apply the changes. Default: `vaultWriteQuestion`. */
+  readonly confirm?: (() => Promise<boolean>) | undefined;
   readonly call: Call;
 }
 
@@ -114,7 +116,7 @@ async function confirmChanges(
   settings: VaultSettings,
   options: VaultSetupOptions,
 ): Promise<boolean> {
-  const { prompt } = options;
+  const { prompt, confirm = () => prompt.confirm(vaultWriteQuestion) } = options;
   const { say } = prompt;
   const product = await settings.product(options.call);
   say(
@@ -123,7 +125,7 @@ async function confirmChanges(
     '',
     ...missing.map(({ command }) => renderShellCommand(command, product)),
   );
-  const isConfirmed = await prompt.confirm(vaultWriteQuestion).catch((error: unknown) => {
+  const isConfirmed = await confirm().catch((error: unknown) => {
     // A script that checks a working installation has no input for this question.
     const hasNoInput = isKnownError(error, 'stopping') && !prompt.hasPerson && !options.call.signal.aborted;
     if (hasNoInput && areForSnapshots(missing)) return false;

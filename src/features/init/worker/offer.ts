@@ -91,7 +91,7 @@ export async function addEntries(
   const existing = entriesIn(current, offer);
   const { completed, declined } = await completeEntries(prompt, open, ticks);
   const entries = buildEntries(completed, { existing, declined, isConfirmed: () => prompt.hasPerson });
-  prompt.say(...describeLeftOut(entries.leftOut, prompt.hasPerson));
+  prompt.say(...describeLeftOut(entries, prompt.hasPerson));
   const checks = await hideEntries(
     variables,
     entries.checks,

@@ -2,9 +2,9 @@
 
 import { renderShellCommand, shell } from '../../../core/cards/shell-command.ts';
 import { listSome } from '../../../core/ports/doctor.ts';
-import { listInProse } from '../../../core/text.ts';
+import { count, listInProse } from '../../../core/text.ts';
 import { answerProblem, applyAnswers } from '../discovery/answers.ts';
-import type { LeftOutEntry as LeftOut } from '../discovery/entries.ts';
+import type { LeftOutEntry as LeftOut, NewEntries } from '../discovery/entries.ts';
 import type { EntryProposal, KeyFinding, OpenField } from '../discovery/finding.ts';
 import { askFor, describeConfirmReason, describeWarning, fieldNames } from '../discovery/wording.ts';
 import type { Ticks } from '../interview/checklist.ts';
@@ -132,17 +132,26 @@ async function isConfirmed(
 }
 
 /** A person has just seen the incomplete and the unticked entries in the list. */
-export function describeLeftOut(all: readonly LeftOut[], hasPerson: boolean): readonly string[] {
+export function describeLeftOut(
+  { checks, issuers, leftOut: all }: NewEntries,
+  hasPerson: boolean,
+): readonly string[] {
   const needsPerson = ({ reason }: LeftOut): boolean => reason === 'incomplete' || reason === 'unconfirmed';
   const leftOut = all.filter((each) => !hasPerson || !needsPerson(each));
   if (leftOut.length === 0) return [];
+  const advice = '  To complete or confirm one, run init again in a terminal, without --yes.';
+  if (checks.length + issuers.length === 0 && leftOut.every(needsPerson)) {
+    const counts = [...Map.groupBy(leftOut, ({ entry }) => entry)].map(([kind, own]) =>
+      count(own.length, kind),
+    );
+    const why = 'which only a person can enable. See docs/init.md#the-review-list.';
+    return ['', `▲ Left out ${listInProse(counts)}, ${why}`, advice];
+  }
   return [
     '',
     '▲ These were left out:',
     ...leftOut.map((each) => `  The ${each.entry} for ${nameOf(each.finding)}: ${whyLeftOut(each)}`),
-    ...(leftOut.some(needsPerson)
-      ? ['  To complete or confirm one, run init again in a terminal, without --yes.']
-      : []),
+    ...(leftOut.some(needsPerson) ? [advice] : []),
   ];
 }
 

@@ -14,7 +14,7 @@ const replies = {
   'Apply the changes': 'yes',
 };
 
-test('a cluster with over 100 keys takes eleven questions, and ends with one screen', async () => {
+test('a cluster with over 100 keys takes ten questions, and ends with one screen', async () => {
   const { world, laptop, worker, env } = await open();
   await rm(join(laptop.clone, '.sops.yaml'));
   await Promise.all(
@@ -29,11 +29,11 @@ test('a cluster with over 100 keys takes eleven questions, and ends with one scr
   );
   expect(code, text).toBe(0);
   expect(text).toMatch(/Found 1\d\d keys/);
-  expect(asked).toHaveLength(11);
+  expect(asked).toHaveLength(10);
   expect(text).toContain('tag it with the full commit SHA');
   expect(asked).toContainEqual(expect.stringContaining('and create the Secret chatelaine/chatelaine-tokens'));
   expect([...new Set(text.match(/(?<=About )\d+|Last(?= question)/g))].join(' ')).toBe(
-    '10 9 8 7 6 5 4 3 2 1 Last',
+    '9 8 7 6 5 4 3 2 1 Last',
   );
   expect((await worker()).issuers[0].entries).toHaveLength(20);
   const last = text.slice(text.lastIndexOf('✓ Wrote')).trimEnd();
@@ -41,6 +41,34 @@ test('a cluster with over 100 keys takes eleven questions, and ends with one scr
   expect(last).toContain('✓ Recorded 50 keys as not secret.');
   expect(last).toMatch(/1\. Commit and push.*3\. .*1 admin login.*1 more step/s);
 }, 60_000);
+
+test.each([
+  ['a person', {}, true, ['Apply']],
+  ['a person with setUpVault', { setUpVault: true }, true, ['Apply']],
+  ['a person with vaultWrite', { vaultWrite: true }, true, ['Set up']],
+  ['a pipe', {}, false, ['Set up', 'Apply']],
+])('the questions about Vault for %s', async (_, given, isTerminal, expected) => {
+  const { laptop, env } = await open();
+  await laptop.write('../one.yaml', JSON.stringify({ ...answers, ...given }));
+  const { code, asked } = await laptop.init(replies, {
+    env,
+    isTerminal,
+    words: ['--answers', '../one.yaml'],
+  });
+  expect(code).toBe(0);
+  expect(asked.flatMap((each) => each.match(/^(?:Set up|Apply)(?=.*Vault)/) ?? [])).toEqual(expected);
+});
+
+test('a person who doesn’t set up Vault gets that as a next step', async () => {
+  const { laptop, env } = await open();
+  const { code, text } = await laptop.init(
+    { ...replies, 'Apply the changes': '' },
+    { env, isTerminal: true },
+  );
+  expect(code, text).toBe(0);
+  expect(text).toContain('Nothing was changed in Vault');
+  expect(text).toContain('Create the Vault policies and roles');
+});
 
 test('an unticked check is left out', async () => {
   const { laptop, worker, env } = await open();
@@ -97,14 +125,11 @@ describe('keys that aren’t secret', () => {
     expect((await metadata('GET')).status).toBe(404);
   });
 
-  test.each(['Write these', 'Set up the bot', 'Apply the changes'])(
-    'no to “%s” records none',
-    async (question) => {
-      const { laptop, recorded, run } = await openMail();
-      expect((await laptop.init({ ...replies, [question]: 'no' }, run)).text).toContain('[x] host');
-      expect(recorded()).toBeUndefined();
-    },
-  );
+  test.each(['Write these', 'Apply the changes'])('no to “%s” records none', async (question) => {
+    const { laptop, recorded, run } = await openMail();
+    expect((await laptop.init({ ...replies, [question]: 'no' }, run)).text).toContain('[x] host');
+    expect(recorded()).toBeUndefined();
+  });
 
   test('no to the snapshot Job’s settings records none, and claims no roles', async () => {
     const { laptop, path, release, recorded, run } = await openMail();
@@ -117,6 +142,15 @@ describe('keys that aren’t secret', () => {
     expect(code, text).toBe(0);
     expect(recorded()).toBeUndefined();
     expect(text).not.toContain('✓ Vault has the policies');
+  });
+
+  test('in a Vault that is already set up, a person is still asked', async () => {
+    const { laptop, recorded, run } = await openMail();
+    await laptop.init(replies, { ...run, tick: undefined });
+    await laptop.init({ 'Record 2 keys': 'no' }, run);
+    expect(recorded()).toBeUndefined();
+    await laptop.init({}, run);
+    expect(recorded()).toBeDefined();
   });
 
   test('in a Vault that is already set up, vaultWrite still decides', async () => {

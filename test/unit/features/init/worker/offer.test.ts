@@ -15,6 +15,14 @@ test('--yes enables nothing unless asked, and never adds an issuer, a vendor or 
   expect(text).toContain('The check for password in kv/shop/cart: unknown user');
 });
 
+test('entries are only counted if none of them can be enabled', async () => {
+  const { laptop, env } = await open();
+  await laptop.answer({ ...answers, worker: true }, { env });
+  const { text } = await laptop.answer({ worker: true }, { env });
+  expect(text).toMatch(/Left out \d+ \w+ and \d+ \w+, which only a person can enable. See docs\/init.md/);
+  expect(text).not.toContain('The check for');
+});
+
 test('replies from a pipe confirm nothing', async () => {
   const { laptop, worker, env } = await open();
   const replies = { 'the admins': 'U0ADA', 'Where should Flux': 'acme', 'the worker': 'yes' };
@@ -111,7 +119,7 @@ describe('Flux variables', () => {
       text.replaceAll('https://vault.example.org', `"https://vault.${domain}"`),
     );
     const { code, text } = await laptop.init(
-      { [domain]: 'example.org', 'Install the worker': 'yes', 'Set up the': 'no' },
+      { [domain]: 'example.org', 'Install the worker': 'yes' },
       { env, isTerminal: true },
     );
     expect(code, text).toBe(0);
@@ -174,7 +182,7 @@ describe('Flux variables', () => {
   ])('init vault --yes reads what init wrote for the value %s', async (value, check) => {
     const { laptop, worker, env } = await openWith(annotate(variable('NAME')));
     await laptop.init(
-      { [variable('NAME')]: value, 'Install the worker': 'yes', 'Set up the': 'no' },
+      { [variable('NAME')]: value, 'Install the worker': 'yes' },
       { env, isTerminal: true, tick: /Change.*shop\/web/ },
     );
     expect((await worker()).checks).toContainEqual(expect.objectContaining(check));
@@ -242,7 +250,7 @@ test('an incomplete entry is a comment, which is offered again until the user ma
   const written = await release();
   const [line = '', item = ''] = /# (- .*shop\/cart.*incomplete-check)/.exec(written) ?? [];
   expect(parse(item)).toMatchObject([{ url: 'postgresql://db.example.org:5432/cart', user: 'FILL_IN' }]);
-  expect(await run()).toContain('kv/shop/cart: unknown user');
+  expect(await run()).toContain('Left out 9 checks and 5 issuers');
   expect(await release()).toBe(written);
   for (const own of [line.replace(/ +# init.*/, ''), line.replace('FILL_IN', 'cart'), `# ${line}`]) {
     await laptop.write(path, written.replace(line, own));

@@ -4,7 +4,7 @@ import { ChatelaineError } from '../../../core/errors.ts';
 import { oneLine } from '../../../core/sanitize.ts';
 import { SecretValue } from '../../../core/secret-value.ts';
 import { count } from '../../../core/text.ts';
-import { LineReader } from '../../../interfaces/terminal/line-reader.ts';
+import { LineReader, type LineSource } from '../../../interfaces/terminal/line-reader.ts';
 import { sanitise } from '../../../interfaces/terminal/render-card.ts';
 import { describeReadError } from '../../../setup/config/checked-file.ts';
 import type { SecretSource } from '../../../setup/config/schema/fields.ts';
@@ -73,14 +73,11 @@ export function skipsOptional(prompt: Prompt, key: TextKey): boolean {
   return prompt.hasPerson && !prompt.hasAnswer(key);
 }
 
-export interface PromptOptions {
-  readonly input: NodeJS.ReadableStream & { readonly isTTY?: boolean };
-  readonly write: (text: string) => void;
+export interface PromptOptions extends LineSource {
   readonly answers: Answers;
   /** Never prompts, and uses the default for any question that the answers file omits. */
   readonly yes: boolean;
   readonly readSecret: (source: SecretSource) => string;
-  readonly signal: AbortSignal;
 }
 
 export function openPrompt(options: PromptOptions): Prompt {
@@ -131,11 +128,8 @@ export function openPrompt(options: PromptOptions): Prompt {
     hasAnswer: (key) => answers.values[key] !== undefined,
     async ask(question) {
       const given = prepared(question);
-      if (given !== undefined && question.key !== undefined) {
-        const checked = await question.read(given);
-        if ('answer' in checked) return checked.answer;
-        throw answers.invalid(question.key, oneLine(checked.problem.replaceAll('’', "'")));
-      }
+      if (given !== undefined && question.key !== undefined)
+        return accept(await question.read(given), question.key, answers);
       present(question, question.default);
       for (;;) {
         const text = (await typed('shown')).trim();
@@ -146,8 +140,9 @@ export function openPrompt(options: PromptOptions): Prompt {
     },
     async askSecret(question) {
       const source = answers.values[question.key];
+      if (source === '') return undefined;
       if (source !== undefined)
-        return source === '' ? undefined : readSecretAnswer(question, source, options);
+        return accept(await checkSource(question, source, readSecret), question.key, answers);
       if (yes) return undefined;
       present(question, undefined);
       for (;;) {
@@ -208,15 +203,10 @@ function describePath(path: string): string {
   return /^(?:~|\.{0,2})\/|^[\w./-]{1,80}\.[a-z]{3,5}$/.test(path) ? path : 'the file';
 }
 
-/** Reads the secret that the answers file refers to. Throws config-invalid if it is unreadable or invalid. */
-async function readSecretAnswer<Answer>(
-  question: SecretQuestion<Answer>,
-  source: SecretSource,
-  { answers, readSecret }: PromptOptions,
-): Promise<CheckedSecret<Answer>> {
-  const checked = await checkSource(question, source, readSecret);
+/** Throws config-invalid if an answer from the file was rejected, because nobody can correct it. */
+function accept<Answer>(checked: Checked<Answer>, key: TextKey | SecretKey, answers: Answers): Answer {
   if ('answer' in checked) return checked.answer;
-  throw answers.invalid(question.key, oneLine(checked.problem.replaceAll('’', "'")));
+  throw answers.invalid(key, oneLine(checked.problem.replaceAll('’', "'")));
 }
 
 function initInterrupted(): ChatelaineError {

@@ -10,15 +10,13 @@ import type { ChosenSite } from '../site/choose.ts';
 import { type ConfiguredVault, vaultTargetOf } from './target.ts';
 import { type VaultSetupOptions, type VaultSetupResult, vaultWriteQuestion } from './vault.ts';
 
+type Confirm = VaultSetupOptions['confirm'];
+
 /** The Vault that the user's CLI is logged in to. */
 export interface VaultLogin {
   readonly address: string;
   /** Runs `init vault`. */
-  setUp(
-    target: ConfiguredVault,
-    call: Call,
-    confirm?: VaultSetupOptions['confirm'],
-  ): Promise<VaultSetupResult>;
+  setUp(target: ConfiguredVault, call: Call, confirm?: Confirm): Promise<VaultSetupResult>;
   locations(vaultNamespace: string | undefined): KeyLocations;
 }
 
@@ -48,47 +46,56 @@ interface VaultOffer {
 
 /** Reports a failure instead of throwing it, because the files are written and the user still needs the next steps. */
 export async function offerVaultSetup(
-  { prompt, login, notSecret, call }: VaultOffer,
+  offer: VaultOffer,
   configuration: Configuration | undefined,
   { site, installation }: ChosenSite,
 ): Promise<VaultSetupState> {
+  const { prompt, login, notSecret, call } = offer;
   if (login === undefined || configuration === undefined) return 'skipped';
-  const where = `the Vault at ${login.address}`;
-  const keys = count(notSecret, 'key');
   const warning = `That must be the Vault that the cluster reaches at ${configuration.vault.address}.`;
-  const recording = notSecret === 0 ? '' : ` Once Vault is set up, init records ${keys} there as not secret.`;
-  const target = (): ConfiguredVault =>
-    vaultTargetOf(configuration, site.namespace, { values: installation?.values });
+  const setUp = (confirm?: Confirm): Promise<VaultSetupResult> =>
+    login.setUp(
+      vaultTargetOf(configuration, site.namespace, { values: installation?.values }),
+      call,
+      confirm,
+    );
   try {
-    if (!asksAboutVaultOnce(prompt)) {
-      const isWanted = await prompt.confirm({
-        key: 'setUpVault',
-        ask: `Set up the bot’s policies and roles in ${where} now?`,
-        hint: `${warning} You will see the changes first.${recording}`,
-        default: prompt.isInteractive,
-      });
-      return isWanted ? await login.setUp(target(), call) : 'skipped';
-    }
-    let isAgreed: boolean | undefined;
-    prompt.say('', `Checking the bot’s policies and roles in ${where}.`);
-    const state = await login.setUp(target(), call, async () => {
-      const ask = `Apply the changes to ${where} now, using your token?`;
-      const hint = `${warning} ${vaultWriteQuestion.hint}${recording}`;
-      isAgreed = await prompt.confirm({ ...vaultWriteQuestion, ask, hint });
-      return isAgreed;
+    if (asksAboutVaultOnce(prompt)) return await askAfterChanges(offer, login.address, warning, setUp);
+    const isWanted = await prompt.confirm({
+      key: 'setUpVault',
+      ask: `Set up the bot’s policies and roles in the Vault at ${login.address} now?`,
+      hint: `${warning} You will see the changes first.${describeRecording(notSecret)}`,
+      default: prompt.isInteractive,
     });
-    // A Vault that needs no changes may still be the wrong one for the keys.
-    if (notSecret > 0 && isSetUp(state))
-      isAgreed ??= await prompt.confirm({
-        key: 'vaultWrite',
-        ask: `Record ${keys} as not secret in ${where}?`,
-        hint: warning,
-        default: true,
-      });
-    return isAgreed === false && state !== 'snapshots-declined' ? 'skipped' : state;
+    return isWanted ? await setUp() : 'skipped';
   } catch (error) {
     if (!isKnownError(error)) throw error;
     prompt.say('', `✗ Couldn’t finish setting up Vault: ${error.problem}. ${error.next}`);
     return 'unfinished';
   }
+}
+
+async function askAfterChanges(
+  { prompt, notSecret }: VaultOffer,
+  address: string,
+  warning: string,
+  setUp: (confirm: Confirm) => Promise<VaultSetupResult>,
+): Promise<VaultSetupState> {
+  let isAgreed: boolean | undefined;
+  prompt.say('', `Checking the bot’s policies and roles in the Vault at ${address}.`);
+  const state = await setUp(async () => {
+    const ask = `Apply the changes to the Vault at ${address} now, using your token?`;
+    const hint = `${warning} ${vaultWriteQuestion.hint}${describeRecording(notSecret)}`;
+    isAgreed = await prompt.confirm({ ...vaultWriteQuestion, ask, hint });
+    return isAgreed;
+  });
+  // A Vault that needs no changes may still be the wrong one for the keys.
+  const ask = `Record ${count(notSecret, 'key')} as not secret in the Vault at ${address}?`;
+  if (notSecret > 0 && isSetUp(state))
+    isAgreed ??= await prompt.confirm({ key: 'vaultWrite', ask, hint: warning, default: true });
+  return isAgreed === false && state !== 'snapshots-declined' ? 'skipped' : state;
+}
+
+function describeRecording(keys: number): string {
+  return keys === 0 ? '' : ` Once Vault is set up, init records ${count(keys, 'key')} there as not secret.`;
 }

@@ -74,11 +74,18 @@ export const confirm = defineCommand({
     ];
     const { name, recordName: vault } = selected;
     const problem = note === undefined ? undefined : noteProblem(note);
-    if (problem !== undefined) throw noteRefused(problem);
+    if (problem !== undefined)
+      throw refusal(
+        `the note can’t be saved, because ${problem}`,
+        'Reword the note and try again. If the note did contain a secret, treat the secret as leaked and delete your message.',
+      );
     if (item === 'data') return { card: aboutVault(name, await confirmData(context, selected, note)) };
     const holders = recovery.shareHolders;
     if (item === 'shares' && holders.length > 0 && !holders.some(({ id }) => id === actor.id))
-      throw notAShareHolder();
+      throw refusal(
+        'only unseal key holders can confirm this check, and you aren’t listed as a key holder',
+        'Ask an admin to add you to `recovery.shareHolders`.',
+      );
     context.reviewPlan([
       { action: 'save-record', name: item, vault: name, settings: planSettings({ note }) },
     ]);
@@ -148,20 +155,6 @@ function nothingToConfirmCard(context: CommandContext, losses: readonly OpenLoss
       ]),
     ],
   };
-}
-
-function noteRefused(problem: string): ChatelaineError {
-  return refusal(
-    `the note can’t be saved, because ${problem}`,
-    'Reword the note and try again. If the note did contain a secret, treat the secret as leaked and delete your message.',
-  );
-}
-
-function notAShareHolder(): ChatelaineError {
-  return refusal(
-    'only unseal key holders can confirm this check, and you aren’t listed as a key holder',
-    'Ask an admin to add you to `recovery.shareHolders`.',
-  );
 }
 
 function refusal(problem: string, next: string): ChatelaineError {

@@ -38,7 +38,7 @@ export const searchText = {
     'src/interfaces/terminal/own-context.ts': 2,
   },
   'only change how a text is shown': {
-    'src/features/init/interview/prompt.ts': 2,
+    'src/features/init/interview/prompt.ts': 1,
     'src/features/pull-requests/edit-cards.ts': 1,
     'src/interfaces/slack/answer/button.ts': 1,
   },

@@ -3,7 +3,7 @@
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Action, Card, Text } from '../../core/cards/card.ts';
 import { count } from '../../core/text.ts';
-import { Entry, PublishableIncident } from '../../workflows/health/incident.ts';
+import { Entry, isoTime, PublishableIncident } from '../../workflows/health/incident.ts';
 
 export const vaultStatusAction: Action = { label: 'Vault status', command: botCommand('vault status') };
 
@@ -28,6 +28,16 @@ export function lateLine(
   if (publishedAt === undefined || Date.parse(publishedAt) - Date.parse(since) < graceMs + lateAfterMs)
     return [];
   return [['This alert wasn’t posted until ', { time: publishedAt }, '.']];
+}
+
+/** Says when an incident that has recovered will end, unless it has. */
+export function closingLine(
+  calmSince: string,
+  endedAt: string | undefined,
+  stableMs: number,
+): readonly Text[] {
+  const time = isoTime(Date.parse(calmSince) + stableMs);
+  return endedAt === undefined ? [['This incident will close ', { time }, ' if nothing else fails.']] : [];
 }
 
 export function suppressedLine(changes: number, suppressed: number): readonly Text[] {

@@ -130,6 +130,12 @@ export function markPublished<S extends Incidents>(
   }));
 }
 
+/** The times of an incident whose problem is gone at `at`. It ends once the problem has been gone for `stableMs`. */
+export function calmTimes(known: string | undefined, at: number, stableMs: number) {
+  const calmSince = earliest(known, isoTime(at));
+  return { calmSince, ...(at - Date.parse(calmSince) >= stableMs && { endedAt: isoTime(at) }) };
+}
+
 /** Removes the oldest entry, which has been posted. */
 export function removePublishedEntry<S extends Incidents>(state: S, number: number): S {
   return updateIncident(state, number, (incident) => ({ ...incident, entries: incident.entries.slice(1) }));

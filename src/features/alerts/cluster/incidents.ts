@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import {
   addRateLimitedEntry,
-  earliest,
+  calmTimes,
   type IncidentRules,
   incidentFields,
   isoTime,
@@ -91,6 +91,5 @@ function updateOpen(
   if (seen.outages.has(open.cluster))
     return calmSince === undefined ? open : withEntry(rest, 'warning', 'is unavailable again');
   if (calmSince === undefined) return withEntry({ ...open, calmSince: at }, 'success', 'is available again');
-  const since = earliest(calmSince, at);
-  return { ...open, calmSince: since, ...(seen.at - Date.parse(since) >= stableMs && { endedAt: at }) };
+  return { ...open, ...calmTimes(calmSince, seen.at, stableMs) };
 }

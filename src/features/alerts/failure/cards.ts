@@ -7,7 +7,7 @@ import { count, listKeys } from '../../../core/text.ts';
 import { describeDuration } from '../../../core/time.ts';
 import type { IncidentRules } from '../../../workflows/health/incident.ts';
 import { alertOffer } from '../../../workflows/new-values/alert.ts';
-import { lateLine, listFailingAction, suppressedLine } from '../cards.ts';
+import { closingLine, lateLine, listFailingAction, suppressedLine } from '../cards.ts';
 import { FailureIncident, hasOtherCause, missingKeysOf } from './incidents.ts';
 
 /**
@@ -132,7 +132,6 @@ function otherCauseCard(incident: FailureIncident): Card {
 function resolvedCard(incident: FailureIncident, stableMs: number): Card {
   const { number, description, since, calmSince = since, endedAt, lastNames, peak, changes } = incident;
   const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
-  const ends = new Date(Date.parse(calmSince) + stableMs).toISOString();
   return {
     state: 'success',
     title: `No longer failing: ${lastNames ?? 'the affected ExternalSecrets'}`,
@@ -142,9 +141,7 @@ function resolvedCard(incident: FailureIncident, stableMs: number): Card {
     actions: [listFailingAction],
     details: [
       [`Failure ${number}: from `, { time: since }, ' to ', { time: calmSince }, '.'],
-      ...(endedAt === undefined
-        ? [['This incident will close ', { time: ends }, ' if nothing else fails.']]
-        : []),
+      ...closingLine(calmSince, endedAt, stableMs),
       ...(peak < 2 ? [] : [`Up to ${count(peak, 'ExternalSecret')} failed at the same time.`]),
       ...(changes < 3 ? [] : [`The status changed ${changes} times.`]),
     ],

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { SyncProblem, terminationMs } from '../../../core/ports/sync-health.ts';
 import {
   addRateLimitedEntry,
+  calmTimes,
   earliest,
   type IncidentRules,
   incidentFields,
@@ -153,14 +154,7 @@ function updateOpen(open: LinkIncident, seen: TimedObservation, rules: LinkRules
   }
   const verdict = seen.judge(open);
   if (verdict === 'unknown') return open;
-  if (calmSince !== undefined) {
-    const since = earliest(calmSince, at);
-    return {
-      ...open,
-      calmSince: since,
-      ...(seen.at - Date.parse(since) >= rules.stableMs && { endedAt: at }),
-    };
-  }
+  if (calmSince !== undefined) return { ...open, ...calmTimes(calmSince, seen.at, rules.stableMs) };
   if (verdict === 'removed') return { ...rest, removed: true, endedAt: at };
   if (verdict === 'unproven') return { ...rest, unprovenSince: earliest(unprovenSince, at) };
   const title = rules.describe(open.link, 'working').slice(0, 300);

@@ -6,10 +6,9 @@ import { namespaceOf } from '../../../core/names/names.ts';
 import { StoredReason } from '../../../core/reasons/reason.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import {
-  earliest,
+  calmTimes,
   type IncidentRules,
   incidentFields,
-  isoTime,
   newIncident,
   timestamp,
 } from '../../../workflows/health/incident.ts';
@@ -87,8 +86,5 @@ function updateOpen(
   const { calmSince, ...rest } = open;
   const found = seen.stuck.find(({ secret }) => secret === open.secret);
   if (found !== undefined) return { ...rest, ...found, since: open.since };
-  if (seen.mayBeStuck(open.secret)) return open;
-  const at = isoTime(seen.at);
-  const since = earliest(calmSince, at);
-  return { ...open, calmSince: since, ...(seen.at - Date.parse(since) >= stableMs && { endedAt: at }) };
+  return seen.mayBeStuck(open.secret) ? open : { ...open, ...calmTimes(calmSince, seen.at, stableMs) };
 }

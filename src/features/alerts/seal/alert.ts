@@ -7,13 +7,14 @@ import { openLoops } from '../../../workflows/health/restarts.ts';
 import { findOpenIncident, type SealState, sealRecord } from '../../../workflows/health/seal-state.ts';
 import { scaleLines } from '../../../workflows/lost-data/cards.ts';
 import type { DataMount } from '../../../workflows/lost-data/observe.ts';
+import { duplicateCard, vaultStatusAction } from '../cards.ts';
 import { noAllClearCard } from '../data/cards.ts';
 import type { DataWatch } from '../data/data-watch.ts';
 import { type ChangeSource, pastSealOutage, withInterruptedChanges } from '../interrupted.ts';
 import { Monitor } from '../monitor.ts';
 import { type SharedMonitorOptions, withVaultAndCluster } from '../monitor-options.ts';
 import { monitorRestarts } from '../restart/alert.ts';
-import { duplicateSealCard, type SealCardOptions, sealCard, sealEntryCard } from './cards.ts';
+import { type SealCardOptions, sealCard, sealEntryCard } from './cards.ts';
 import { type Observation, updateSeals } from './incidents.ts';
 import { VaultObserver, type VaultSources } from './observe.ts';
 import { reconcileSeals } from './reconcile.ts';
@@ -89,7 +90,7 @@ export function monitorSeals(
             ? noAllClearCard
             : sealEntryCard(entry, state, { ...wording(), at }),
         ),
-      duplicate: (incident) => named(duplicateSealCard(incident)),
+      duplicate: (incident) => named(duplicateCard(incident, vaultStatusAction)),
     },
     onDecided(...states) {
       const [before, after] = states.map((state) => findOpenIncident(state)?.number);

@@ -24,7 +24,7 @@ import {
   mayAffectOnlyBot,
 } from '../../../workflows/health/wording.ts';
 import {
-  duplicateCard,
+  closingLine,
   lateLine,
   listFailingAction,
   suppressedLine,
@@ -218,12 +218,9 @@ function recoveryDetails(
   { number, since, calmSince = since, endedAt, changes }: SealIncident,
   { stableMs }: SealCardOptions,
 ): readonly Text[] {
-  const ends = new Date(Date.parse(calmSince) + stableMs).toISOString();
   return [
     [`Incident ${number}: from `, { time: since }, ' to ', { time: calmSince }, '.'],
-    ...(endedAt === undefined
-      ? [['This incident will close ', { time: ends }, ' if nothing else fails.']]
-      : []),
+    ...closingLine(calmSince, endedAt, stableMs),
     ...(changes < 3 ? [] : [`The status changed ${changes} times.`]),
   ];
 }
@@ -260,8 +257,4 @@ export function sealEntryCard(
   { at, mention, ...options }: AdviceOptions & Pick<SealCardOptions, 'mention'> & { readonly at: number },
 ): Card {
   return timelineCard(entry, at, entry.mention ? instructions(replicas, mention, { ...options, fault }) : []);
-}
-
-export function duplicateSealCard(incident: SealIncident): Card {
-  return duplicateCard(incident, vaultStatusAction);
 }

@@ -79,7 +79,9 @@ export function updateSnapshots(
   if (problem === undefined) return rest;
   const since = doubt?.problem === problem ? doubt.since : isoTime(now);
   if (now - Date.parse(since) < rules.graceMs) return { ...rest, doubt: { problem, since } };
-  const incident = startIncident(newIncident(rest.last + 1, Date.parse(since)), problem, status, now);
+  const remindAt = nextReminder(0, now);
+  const opened = { ...newIncident(rest.last + 1, Date.parse(since)), problem, reminders: 0, remindAt };
+  const incident = updateOpen(opened, problem, status, now);
   return { last: incident.number, incidents: [...rest.incidents.slice(-19), incident] };
 }
 
@@ -141,12 +143,15 @@ const hourMs = 3_600_000;
 /** The delay before each reminder. The last one repeats. */
 const reminderDelaysMs = [24 * hourMs, 48 * hourMs, 168 * hourMs];
 
+function nextReminder(reminders: number, now: number): string {
+  return isoTime(now + (reminderDelaysMs[Math.min(reminders, reminderDelaysMs.length - 1)] ?? 0));
+}
+
 function addReminder(incident: SnapshotIncident, now: number): SnapshotIncident {
   if (now < Date.parse(incident.remindAt)) return incident;
   const reminders = incident.reminders + 1;
-  const pause = reminderDelaysMs[Math.min(reminders, reminderDelaysMs.length - 1)] ?? 0;
   const entry = createEntry('Still no Vault snapshot', now);
-  return { ...addEntry(incident, entry), reminders, remindAt: isoTime(now + pause) };
+  return { ...addEntry(incident, entry), reminders, remindAt: nextReminder(reminders, now) };
 }
 
 function addFailedJob(incident: SnapshotIncident, { runs }: SnapshotStatus, now: number): SnapshotIncident {
@@ -154,20 +159,4 @@ function addFailedJob(incident: SnapshotIncident, { runs }: SnapshotStatus, now:
   if (newest?.state !== 'failed' || newest.name === incident.failed) return incident;
   const title = `Job ${newest.name} failed: ${newest.why ?? 'no reason given'}`;
   return { ...addChange(incident, title, now), failed: newest.name.slice(0, 253) };
-}
-
-function startIncident(
-  incident: ReturnType<typeof newIncident>,
-  problem: SnapshotProblem,
-  status: SnapshotStatus,
-  now: number,
-): SnapshotIncident {
-  const opened: SnapshotIncident = {
-    ...incident,
-    problem,
-    reminders: 0,
-    remindAt: isoTime(now + (reminderDelaysMs[0] ?? 0)),
-    ...(status.lastGood === undefined ? {} : { lastGood: status.lastGood }),
-  };
-  return addFailedJob(opened, status, now);
 }

@@ -2,12 +2,13 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Card } from '../../../../../src/core/cards/card.ts';
 import type { Replica } from '../../../../../src/core/ports/vault.ts';
+import { duplicateCard, vaultStatusAction } from '../../../../../src/features/alerts/cards.ts';
 import {
   applyResync,
   type ResyncObservation,
   updateResync,
 } from '../../../../../src/features/alerts/resync/progress.ts';
-import { duplicateSealCard, sealCard, sealEntryCard } from '../../../../../src/features/alerts/seal/cards.ts';
+import { sealCard, sealEntryCard } from '../../../../../src/features/alerts/seal/cards.ts';
 import { debounceReplicas, emptyPollHistory } from '../../../../../src/features/alerts/seal/debounce.ts';
 import { updateSeals } from '../../../../../src/features/alerts/seal/incidents.ts';
 import { renderCard } from '../../../../../src/interfaces/terminal/render-card.ts';
@@ -255,7 +256,9 @@ describe('the incident message', () => {
   test('refers to the message that continues the incident', async () => {
     const [incident] = night([[0, 'AES']]).incidents;
     if (incident === undefined) throw new Error('there is no incident');
-    await expect(text(duplicateSealCard(incident))).toMatchFileSnapshot('goldens/elsewhere.txt');
+    await expect(text(duplicateCard(incident, vaultStatusAction))).toMatchFileSnapshot(
+      'goldens/elsewhere.txt',
+    );
   });
 });
 

@@ -4,7 +4,7 @@ import { type Clock, systemClock } from '../../../../../src/core/clock.ts';
 import { silentLog } from '../../../../../src/core/log.ts';
 import type { SnapshotStatus } from '../../../../../src/core/ports/snapshots.ts';
 import type { ThreadedSurface } from '../../../../../src/core/ports/surface.ts';
-import { readRecentIncidents } from '../../../../../src/features/alerts/recent-incidents.ts';
+import { incidentActivity } from '../../../../../src/features/alerts/recent-incidents.ts';
 import { monitorSnapshots } from '../../../../../src/features/alerts/snapshot/alert.ts';
 import { FakeLeases } from '../../../../support/fake-leases.ts';
 import { FakeSnapshots } from '../../../../support/fake-snapshots.ts';
@@ -128,13 +128,13 @@ async function stopped(): Promise<void> {
 describe('snapshot monitoring', () => {
   test('keeps an incident on record while it is open and after it has ended', async () => {
     const call = { signal: new AbortController().signal, requestId: 'test' };
-    const recent = async () => (await readRecentIncidents(recordsIn(world.leases), call)).incidents;
+    const recent = async () => (await incidentActivity({ records: recordsIn(world.leases), call })).entries;
     await stopped();
-    await expect.poll(recent).toMatchObject([{ subject: 'missing Vault snapshots', endedAt: undefined }]);
+    await expect.poll(recent).toMatchObject([{ what: 'opened an incident about missing Vault snapshots' }]);
     world.snapshots.sight = good(7);
     await world.at(7.1);
     await world.at(8);
-    await expect.poll(recent).toMatchObject([{ endedAt: expect.any(String) }]);
+    await expect.poll(recent).toMatchObject([{}, { what: expect.stringMatching(/^closed/) }]);
   });
 
   test('posts one message when snapshots stop, and resolves it after the next successful one', async () => {

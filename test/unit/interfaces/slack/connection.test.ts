@@ -1,8 +1,10 @@
 import { createHmac } from 'node:crypto';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { app, channels, people } from '../../../../playground/slack/seed.ts';
 import { silentLog } from '../../../../src/core/log.ts';
 import { connectSlack } from '../../../../src/interfaces/slack/connect.ts';
+import { createBoltLogger } from '../../../../src/interfaces/slack/receive/bolt-logger.ts';
+import { createSlackReceiver } from '../../../../src/interfaces/slack/receive/receive.ts';
 import { fastClock } from '../../../support/fast-clock.ts';
 import { untilPasses, waitFor } from '../../../support/until.ts';
 import {
@@ -302,6 +304,28 @@ test('connections that have closed since Slack counted them are no other install
   await bot.checkConnections(async () => 1);
   expect(bot.health().isAppShared).toBeUndefined();
 }, 30_000);
+
+test('the connection that counts stays open until its requests are acknowledged', async () => {
+  const { slack, bot } = await startBot();
+  await waitFor(() => bot.health().connections === 2, 'two connections', 8_000);
+  const receiver = createSlackReceiver({
+    mode: { mode: 'socket', appToken: app.appToken },
+    apiUrl: slack.apiUrl,
+    clock: fastClock(4),
+    log: silentLog,
+    logger: createBoltLogger(silentLog),
+    random: Math.random,
+  });
+  onTestFinished(() => receiver.stop());
+  await receiver.start();
+  await waitFor(() => receiver.connectionCount() === 2, 'two more connections', 8_000);
+  const whileDraining: number[] = [];
+  await receiver.checkConnections(
+    async () => 1,
+    async () => whileDraining.push(slack.connections),
+  );
+  expect(whileDraining).toEqual([5]);
+});
 
 async function startBeside(slackApiUrl: string) {
   const other = await prepareBot({ slackApiUrl, clock: fastClock(4) });

@@ -106,6 +106,16 @@ describe('the warning about a restart loop', () => {
   });
 });
 
+test.each([1, 3])('the record stays valid if 150 nodes restart %i times', (times) => {
+  const now = Date.parse('2026-11-24T02:14:00.000Z');
+  const seen = Array.from({ length: 150 * times }, (_, index) => ({
+    node: `vault-${Math.floor(index / times)}`,
+    at: new Date(now - hour + index).toISOString(),
+  }));
+  const { incidents, restarts } = restartRecord.schema.parse(updateRestarts(restartRecord.empty, seen, now));
+  expect(incidents.length + restarts.length).toBe(100);
+});
+
 describe('in a restart loop', () => {
   test('a seal is quiet for 30 seconds, and then opens a new incident with a mention', () => {
     const polls = new Polls().restart(3);
@@ -122,11 +132,11 @@ describe('in a restart loop', () => {
     expect(polls.see(31, sealed).alert?.number).toBe(last + 1);
   });
 
-  test('a change of leader doesn’t start those 30 seconds again', () => {
-    const polls = new Polls().restart(3).see(20, sealed);
+  test('a new leader doesn’t start a standby’s 30 seconds again', () => {
+    const polls = new Polls().restart(3).see(20, sealed, up, standby);
     polls.observer.forget();
-    expect(polls.see(10, sealed).alert).toBeUndefined();
-    expect(polls.see(1, sealed).alert?.mentionedAt).toBeDefined();
+    expect(polls.see(10, sealed, up, standby).alert).toBeUndefined();
+    expect(polls.see(1, sealed, up, standby).alert?.severity).toBe('warning');
   });
 
   test('a moment of health doesn’t start those 30 seconds again', () => {

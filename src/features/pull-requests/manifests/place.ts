@@ -29,6 +29,8 @@ export interface Placement {
   readonly survey: Survey;
   readonly path: string;
   readonly notes: readonly string[];
+  /** Those of `notes` that don't depend on the file's name. */
+  readonly folderNotes: readonly string[];
   /** Other files that the directory needs, such as the Chart.yaml of a new chart. */
   readonly files?: readonly TextFile[];
   readonly declaration?: Declaration | undefined;
@@ -146,7 +148,7 @@ async function placeIn(
   checkPlace(survey, target);
   const path = await freePath(survey, preferred, target);
   const shared = declaration === undefined ? await otherClusterNotes(snapshot, path, survey) : [];
-  return { survey, path, notes: [...notes, ...shared] };
+  return { survey, path, notes: [...notes, ...shared], folderNotes: notes };
 }
 
 const appliedByHandNote =

@@ -54,18 +54,11 @@ export async function withUsualFileName(comparison: Comparison, placement: Place
       RepoPath.safeParse(usual).success &&
       (await snapshot.repository.readFile(usual)) === undefined &&
       (await succeeds(checkApplied(snapshot, survey, usual, request.target)));
-    if (isUsable) return renamed(snapshot, placement, usual);
+    if (!isUsable) continue;
+    const notes = [...placement.folderNotes, ...(await otherClusterNotes(snapshot, usual, survey))];
+    return { ...placement, path: usual, notes };
   }
   return placement;
-}
-
-/** The warning about other clusters names the file. */
-async function renamed(snapshot: RepositorySnapshot, placement: Placement, path: string): Promise<Placement> {
-  const outdated = await otherClusterNotes(snapshot, placement.path, placement.survey);
-  const kept = placement.notes.filter((note) => !outdated.includes(note));
-  const current =
-    kept.length < placement.notes.length ? await otherClusterNotes(snapshot, path, placement.survey) : [];
-  return { ...placement, path, notes: [...kept, ...current] };
 }
 
 /** Helm skips a name that starts with an underscore, and SOPS rules would match the other. */

@@ -106,7 +106,8 @@ export const ProposalProgress = z.strictObject({
   /** The Vault version that contains the values. */
   version: z.int().optional(),
   proposal: PullRequest.optional(),
-  approval: StepProgress.optional(),
+  /** `unapprovedEdit` is the code of the reason why an edit needs another approval. */
+  approval: StepProgress.extend({ unapprovedEdit: z.string().max(63).optional() }).optional(),
   /** Closed without being merged. */
   closed: z.boolean().optional(),
   merged: StepProgress.optional(),

@@ -6,7 +6,6 @@ import { dayMs } from '../../../../core/time.ts';
 import type {
   ProposalRecord,
   RevisionSummary,
-  StepProgress,
   StoredProposal,
 } from '../../../../workflows/proposals/proposal.ts';
 import { type ApprovalStatus, firstApproval, readApproval, showApproval } from '../../approval.ts';
@@ -24,19 +23,15 @@ import { blockIfExposed } from './editing.ts';
 /** How long before expiry the card starts to warn about it. */
 const expiryNoticeMs = 2 * dayMs;
 
-interface OpenApproval extends Pick<OpenStatus, 'approvalProblem' | 'unapprovedEdit'> {
-  readonly approval: StepProgress;
-}
+type Approval = ProposalRecord['progress']['approval'];
+
+type OpenApproval = Pick<OpenStatus, 'approvalProblem' | 'unapprovedEdit'> & { readonly approval: Approval };
 
 /** Names the change in the approval that the requester is notified of, if there is one. */
-function eventOf(
-  pull: Proposal,
-  earlier: StepProgress | undefined,
-  { approval, unapprovedEdit }: OpenApproval,
-): string | undefined {
-  if (unapprovedEdit !== undefined)
-    return approval.text === earlier?.text ? undefined : `${pull.head} needs another approval`;
-  return approval.state === 'done' && earlier?.state !== 'done' ? `#${pull.number} is approved` : undefined;
+function eventOf(pull: Proposal, earlier: Approval, now: Approval): string | undefined {
+  if (now?.unapprovedEdit !== undefined)
+    return now.unapprovedEdit === earlier?.unapprovedEdit ? undefined : `${pull.head} needs another approval`;
+  return now?.state === 'done' && earlier?.state !== 'done' ? `#${pull.number} is approved` : undefined;
 }
 
 /**
@@ -71,7 +66,7 @@ export async function followOpenPullRequest(
     ...problems,
   });
   await messages.show(updated, card, call);
-  const event = eventOf(pull, record.progress.approval, { approval, ...problems });
+  const event = eventOf(pull, record.progress.approval, approval);
   if (event !== undefined) await messages.reply(record, card, event, call);
   if (JSON.stringify(updated) !== JSON.stringify(record))
     await gitops.proposals.change(stored, updated, call);
@@ -105,7 +100,7 @@ async function updateApproval(
   const text = status.description;
   if (status.state === 'success') return { approval: { state: 'done', text } };
   return {
-    approval: { state: 'working', text },
+    approval: { state: 'working', text, unapprovedEdit: unapprovedEdit?.code },
     approvalProblem: status.isUnreviewed ? undefined : text,
     unapprovedEdit,
   };

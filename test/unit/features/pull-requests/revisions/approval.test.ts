@@ -128,6 +128,18 @@ describe('the requester’s confirmation', () => {
     expect(harness.gitHost.statusOf(headOf(review), approvalContext)).toBe('success');
   });
 
+  test('isn’t asked for again after another push', async () => {
+    const review = await openEdit();
+    const { harness } = review;
+    harness.gitHost.approve('kim');
+    await harness.follow(() => review.title().includes('waiting for approval of the edit'));
+    review.push({ 'README.md': 'Updated' }, 'kim');
+    harness.gitHost.approve('kim');
+    await harness.follow(() => harness.gitHost.statusOf(headOf(review), approvalContext) === 'pending');
+    expect(review.title()).toContain('waiting for approval of the edit');
+    expect(harness.replies.size).toBe(1);
+  });
+
   test('releases a held merge', async () => {
     const review = await openEdit();
     await merge(review);

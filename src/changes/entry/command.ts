@@ -63,7 +63,8 @@ export function commandFromFacts(
       metadata.get(path)?.versions.find((each) => each.version === version)?.createdTime,
     uid: (name) => readers.find((each) => each.name === name)?.uid,
   });
-  return shell`chatelaine write ${lineWords({ ...line, fingerprint }).join(' ')}`;
+  const words = lineWords({ ...line, fingerprint }).join(' ');
+  return { ...shell`chatelaine write ${words}`, copiesFrom: line.source?.kind };
 }
 
 /** Says what a stored command requires. A journal of an earlier release has a shell program instead of a line. */

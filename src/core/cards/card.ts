@@ -81,7 +81,7 @@ export type Inline =
   | { readonly time: string }
   | ShellCommand
   /** Shown exactly as it is. `vault` is only for JSON output, and names the Vault that a rendered command is for. */
-  | { readonly code: string; readonly vault?: string | undefined }
+  | ({ readonly code: string } & Pick<ShellCommand, 'vault' | 'copiesFrom'>)
   /** A `BotCommand`. It looks like code, and Slack shows it under its configured name. */
   | { readonly command: CommandLine };
 

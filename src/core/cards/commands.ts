@@ -50,6 +50,7 @@ export function hasVaultCommand(text: Text): boolean {
 export function renderShellCommands(text: Text, productOf: KnownProduct): Text {
   return mapShellCommands(text, (command) => ({
     code: renderShellCommand(command, productOf(command.vault)),
+    copiesFrom: command.copiesFrom,
     ...(command.vault !== undefined && usesVaultCli(command) && { vault: command.vault }),
   }));
 }

@@ -14,6 +14,8 @@ export interface CommandTarget {
 
 export interface ShellCommand extends CommandTarget {
   readonly shell: readonly (string | { readonly keyword: Keyword })[];
+  /** Set for a `chatelaine write` that copies values. Never printed. */
+  readonly copiesFrom?: 'secrets' | 'path' | undefined;
 }
 
 /** The words that depend on the target. `--context` means that the command selects a cluster itself. */
@@ -45,6 +47,8 @@ export function shell(
  */
 export function parseShellCommand(stored: string): ShellCommand | undefined {
   const parts = splitKeywords(stored);
+  const flag = /^chatelaine write (?:.* )?--from(-secret)? /.exec(stored);
+  if (flag !== null) return { shell: parts, copiesFrom: flag[1] ? 'secrets' : 'path' };
   return parts.length > 1 ? { shell: parts } : undefined;
 }
 
@@ -68,7 +72,7 @@ export function renderShellCommand(command: ShellCommand, product?: VaultProduct
     '--context': '--context',
   };
   const line = command.shell.map((part) => (typeof part === 'string' ? part : words[part.keyword])).join('');
-  return isWriteLine(line) && line.includes(' --from-secret ') ? line + context('--context') : line;
+  return command.copiesFrom === 'secrets' ? line + context('--context') : line;
 }
 
 /** Earlier releases have no `chatelaine write`. */

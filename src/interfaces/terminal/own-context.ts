@@ -2,7 +2,6 @@
 
 import { type Card, type Inline, isShellCommand, plainText } from '../../core/cards/card.ts';
 import { mapTexts } from '../../core/cards/commands.ts';
-import { isWriteLine } from '../../core/cards/shell-command.ts';
 import { quoteForShell } from './shell-commands.ts';
 
 export interface UsedCluster {
@@ -21,18 +20,20 @@ export function withOwnContext(card: Card, cluster: UsedCluster = {}): Card {
   const adapt = (part: Inline): Inline => {
     if (typeof part === 'string')
       return part.replace(/(?<=`)(?:kubectl|helm) [^`]+(?=`)/g, (line) => addFlags(line, cluster));
-    if (isShellCommand(part)) return { code: addFlags(plainText([part]), cluster) };
-    return 'code' in part ? { ...part, code: addFlags(part.code, cluster) } : part;
+    if (!(isShellCommand(part) || 'code' in part)) return part;
+    const { copiesFrom } = part;
+    const code = addFlags(plainText([part]), cluster, copiesFrom === 'secrets');
+    return 'code' in part ? { ...part, code } : { code, copiesFrom };
   };
   return mapTexts(card, (text) => (typeof text === 'string' ? (adapt(text) as string) : text.map(adapt)));
 }
 
-function addFlags(line: string, { kubeconfig, context }: UsedCluster): string {
+function addFlags(line: string, { kubeconfig, context }: UsedCluster, readsSecrets = false): string {
   if (/ --(?:kube-)?context /.test(line)) return line;
   const flag = (name: string, value: string | undefined): string =>
     value === undefined ? '' : ` ${name} ${quoteForShell(value)}`;
   const flags = (program: string): string =>
     flag('--kubeconfig', kubeconfig) + flag(program === 'helm' ? '--kube-context' : '--context', context);
-  if (isWriteLine(line)) return line.includes(' --from-secret ') ? line + flags('chatelaine') : line;
+  if (readsSecrets) return line + flags('chatelaine');
   return line.replace(/(?<=^|(?:&&|[|;]) )(?:kubectl|helm)(?= )/g, (program) => program + flags(program));
 }

@@ -28,9 +28,9 @@ export function isOnUserPath(script: string, env: Environment): boolean {
 export function withOwnProgram(card: Card, program: string | undefined): Card {
   if (program === undefined) return card;
   const adapt = (part: Inline): Inline => {
-    const line = typeof part === 'string' ? '' : plainText([part]);
-    if (!isWriteLine(line)) return part;
-    const yes = / --from(?:-secret)? /.test(line) ? ' --yes' : '';
+    const line = plainText([part]);
+    if (typeof part === 'string' || !isWriteLine(line)) return part;
+    const yes = 'copiesFrom' in part && part.copiesFrom ? ' --yes' : '';
     return { code: `${program}${line.slice('chatelaine'.length)}${yes}` };
   };
   return mapTexts(card, (text) => (typeof text === 'string' ? text : text.map(adapt)));

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { plainText } from '../../../../src/core/cards/card.ts';
-import { shell } from '../../../../src/core/cards/shell-command.ts';
+import { parseShellCommand, shell } from '../../../../src/core/cards/shell-command.ts';
 import { configuredCluster, withOwnContext } from '../../../../src/interfaces/terminal/own-context.ts';
 
 test.each([
@@ -11,7 +11,7 @@ test.each([
     "helm --kube-context 'my lab' get a | kubectl --context 'my lab' apply",
   ],
   [[{ code: 'kubectl --context other get pods' }], 'kubectl --context other get pods'],
-  [[{ code: 'chatelaine write kv/a --from-secret a' }], "--from-secret a --context 'my lab'"],
+  [[parseShellCommand('chatelaine write kv/a --from-secret a')], "--from-secret a --context 'my lab'"],
 ])('%j names the context that was used', (line, expected) => {
   const { lines } = withOwnContext({ state: 'info', title: '', lines: [line] }, { context: 'my lab' });
   expect(plainText(lines[0])).toContain(expected);

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { shell } from '../../../../src/core/cards/shell-command.ts';
+import { renderShellCommandsInCard } from '../../../../src/core/cards/commands.ts';
+import { parseShellCommand, shell } from '../../../../src/core/cards/shell-command.ts';
 import { print } from '../../../../src/interfaces/terminal/cli.ts';
 import { programAsStarted } from '../../../../src/interfaces/terminal/own-program.ts';
 
@@ -17,8 +18,8 @@ test.each([
 test.each(['text', 'json'])('a line in %s output runs as it stands', (output) => {
   const lines = [
     [shell`chatelaine write kv/a A --after 0 --request 1`],
-    ['Run ', { code: 'chatelaine write kv/b --after 0 --from-secret b --request 2' }],
-    [{ code: 'chatelaine write kv/c --after 0 --from kv/a --request 3' }],
+    ['Run ', parseShellCommand('chatelaine write kv/b --after 0 --from-secret b --request 2')],
+    [parseShellCommand('chatelaine write kv/c --after 0 --from kv/a --request 3')],
   ];
   let text = '';
   const style = { colours: false, width: 200, program: '/opt/cli' };
@@ -28,4 +29,16 @@ test.each(['text', 'json'])('a line in %s output runs as it stands', (output) =>
     '/opt/cli write kv/b --after 0 --from-secret b --request 2 --yes',
     '/opt/cli write kv/c --after 0 --from kv/a --request 3 --yes',
   ]);
+});
+
+test.each([
+  [undefined, 'chatelaine write kv/b --from-secret b --context lab'],
+  ['/opt/cli', '/opt/cli write kv/b --from-secret b --context lab --yes'],
+])('with the program %s, a rendered copy is only code in JSON output', (program, code) => {
+  const lines = [[parseShellCommand('chatelaine write kv/b --from-secret b')]];
+  const card = renderShellCommandsInCard({ state: 'info', title: 'Title', lines }, () => 'openbao');
+  let text = '';
+  const style = { colours: false, width: 200, program, cluster: { context: 'lab' } };
+  print({ output: 'json', style, write: (more) => (text += more) }, card);
+  expect(JSON.parse(text).lines).toEqual([[{ code }]]);
 });

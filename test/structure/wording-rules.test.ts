@@ -2,12 +2,15 @@
 
 import { expect, test } from 'vitest';
 import { readSources, sourceOf } from './read-source.ts';
-import { searchText, wordingInspections } from './wording-rules.ts';
+import { inspectOutput, outputInspections, searchText, wordingInspections } from './wording-rules.ts';
 
-test('no code inspects the bot’s own wording', () => {
-  const allowed = new Map(Object.values(searchText).flatMap((files) => Object.entries(files)));
+test.each([
+  ['wording', wordingInspections, searchText],
+  ['cards or printed commands', outputInspections, inspectOutput],
+])('no code inspects the bot’s own %s', (_what, inspections, exceptions) => {
+  const allowed = new Map(Object.values(exceptions).flatMap((files) => Object.entries(files)));
   const wrong = readSources('src', 'commands').flatMap((source) => {
-    const found = wordingInspections(source);
+    const found = inspections(source);
     return found.length === (allowed.get(source.path) ?? 0) ? [] : { path: source.path, found };
   });
   expect(wrong).toEqual([]);
@@ -26,4 +29,28 @@ test.each([
   ['holder.why === undefined', 0],
 ])('%s has %i inspections', (code, expected) => {
   expect(wordingInspections(sourceOf('src/a.ts', code))).toHaveLength(expected);
+});
+
+test.each([
+  ["card.actions?.[0]?.command.name === 'secret undo'", 1],
+  ['buttons.at(-1)', 1],
+  ['const [first] = card.actions ?? []', 1],
+  ['const { actions: [first] = [] } = card', 1],
+  ["action.label === 'Undo'", 1],
+  ['plainText(card.title) === plainText(shown.title)', 1],
+  ['approval.text === earlier?.text', 1],
+  ['read.has(plainText(line))', 1],
+  ['outdated.includes(note)', 1],
+  ['const said = plainText(why); said.includes(name)', 1],
+  ['JSON.stringify(card).includes(name)', 1],
+  ["line.includes(' --from-secret ')", 1],
+  ['const flag = / --(?:checked|old-data)/; flag.test(line)', 1],
+  ["line.split(' ')", 1],
+  ['actions.find(({ confirms }) => confirms)', 0],
+  ["command.args['dryRun'] === true", 0],
+  ["words.includes('--help')", 0],
+  ["file.text.includes('{{')", 0],
+  ['card.title === undefined', 0],
+])('%s has %i inspections of output', (code, expected) => {
+  expect(outputInspections(sourceOf('src/a.ts', code))).toHaveLength(expected);
 });

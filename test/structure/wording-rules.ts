@@ -1,6 +1,6 @@
-/** Finds code that inspects the bot's own wording, so that rewording a message would change what the bot does. */
+/** Finds code that inspects the bot's own output, so that rewording or rearranging a message would change what the bot does. */
 
-import { type Node, Visitor } from 'oxc-parser';
+import { type CallExpression, type Node, Visitor } from 'oxc-parser';
 import type { Source } from './read-source.ts';
 
 /** How many searches each file may have, grouped by why they don't depend on a sentence that could be reworded. */
@@ -35,12 +35,51 @@ export const searchText = {
   'read a shell command, which journals store as text': {
     'src/changes/entry/command.ts': 1,
     'src/core/cards/shell-command.ts': 2,
-    'src/interfaces/terminal/own-context.ts': 2,
+    'src/interfaces/terminal/own-context.ts': 1,
   },
   'only change how a text is shown': {
     'src/features/init/interview/prompt.ts': 1,
     'src/features/pull-requests/edit-cards.ts': 1,
     'src/interfaces/slack/answer/button.ts': 1,
+  },
+};
+
+/** How many times each file may inspect a card or a printed command, grouped by the reason. */
+export const inspectOutput = {
+  'read a command, a note or a button that is stored as text, also by earlier releases': {
+    'src/app/own-login/copy.ts': 2,
+    'src/core/cards/shell-command.ts': 3,
+    'src/features/migrate/convert-proposal.ts': 1,
+    'src/interfaces/dispatcher/arguments/old-spellings.ts': 1,
+    'src/interfaces/slack/answer/button.ts': 4,
+    'src/repository/notes.ts': 2,
+  },
+  'add a flag to a command in an error’s text, unless it already has the flag': {
+    'src/interfaces/dispatcher/plan/review.ts': 1,
+    'src/interfaces/terminal/own-context.ts': 1,
+  },
+  'leave out an exact repeat of a line, a note, a button or a notified title': {
+    'commands/secret/status/work.ts': 1,
+    'src/app/own-login/screen.ts': 1,
+    'src/engine/run-message.ts': 1,
+    'src/features/pull-requests/watch/phases/editing.ts': 1,
+  },
+  'only change how a text is shown': {
+    'commands/secret/status/cards.ts': 2,
+    'commands/vault/doctor/cards.ts': 1,
+    'src/interfaces/slack/forms/build.ts': 1,
+    'src/interfaces/terminal/command-spec.ts': 1,
+    'src/workflows/rotation/staged/cards.ts': 1,
+  },
+  'read something else that has the same name': {
+    'src/adapters/clients/git/pull-requests.ts': 1,
+    'src/app/own-login/conversation.ts': 1,
+    'src/app/value-file.ts': 1,
+    'src/changes/checks/role-checks.ts': 2,
+    'src/interfaces/dispatcher/plan/cards.ts': 1,
+    'src/interfaces/slack/receive/listeners.ts': 1,
+    'src/worker/issuers/types/aws-iam.ts': 1,
+    'src/workflows/health/confirmation-note.ts': 2,
   },
 };
 
@@ -71,14 +110,7 @@ export function wordingInspections({ parsed, text }: Source): readonly string[] 
   const found: Node[] = [];
   new Visitor({
     CallExpression(node) {
-      const { callee, arguments: args } = node;
-      if (callee.type !== 'MemberExpression') return;
-      const method = nameOf(callee);
-      const [subject, pattern] = searches.has(method)
-        ? [callee.object, args[0]]
-        : ['test', 'exec'].includes(method)
-          ? [args[0], callee.object]
-          : [];
+      const [subject, pattern] = searchOf(node);
       if (isWording(subject) || english.test(literalOf(pattern))) found.push(node);
     },
     BinaryExpression(node) {
@@ -92,6 +124,100 @@ export function wordingInspections({ parsed, text }: Source): readonly string[] 
     },
   }).visit(parsed.program);
   return found.map(({ start, end }) => text.slice(start, end).replace(/\s+/g, ' '));
+}
+
+/** The lists whose order is only a matter of layout. */
+const layoutNames = /^(?:actions|buttons)$/;
+
+/** The variables and fields that hold a card, a part of one, or a printed command. */
+const outputNames = /^(?:card|lines|notes?|warnings?|details|label|title)$/;
+
+/** The fields that hold a step's text or a printed command. Variables with these names hold all kinds of text. */
+const outputFields = /^(?:text|line|command|awaitedCopy)$/;
+
+const outputRenderers = /^(?:plainText|textWithCommands|storedText|render[A-Z]\w*)$/;
+
+/** The lists of words that a user typed. */
+const typedWords = /^(?:words|typed|rest|options)$/;
+
+/** A flag, or a command of this program. */
+const commandSyntax = /(?:^| )--(?:[a-z]{2}|\(\?:)|chatelaine /;
+
+/** Returns each expression that picks a button by its position, searches or compares output, or parses a command. */
+export function outputInspections({ parsed, text }: Source): readonly string[] {
+  const found: Node[] = [];
+  const constants = new Map<string, Node>();
+  new Visitor({
+    VariableDeclarator({ id, init }) {
+      if (id.type === 'Identifier' && init) constants.set(id.name, init);
+    },
+  }).visit(parsed.program);
+  const resolve = (node: Node | undefined): Node | undefined =>
+    (node?.type === 'Identifier' && constants.get(node.name)) || node;
+  const isOutput = (node: Node | undefined): boolean => isRendered(node) || isRendered(resolve(node));
+  new Visitor({
+    MemberExpression(node) {
+      if (node.computed && node.property.type === 'Literal' && isLayout(node.object)) found.push(node);
+    },
+    VariableDeclarator(node) {
+      if (node.id.type === 'ArrayPattern' && isLayout(node.init)) found.push(node);
+    },
+    Property(node) {
+      const value = node.value.type === 'AssignmentPattern' ? node.value.left : node.value;
+      if (value.type === 'ArrayPattern' && isLayout(node.key)) found.push(node);
+    },
+    CallExpression(node) {
+      const { callee, arguments: args } = node;
+      const method = nameOf(callee);
+      const [subject, pattern] = searchOf(node);
+      const literal = literalOf(resolve(pattern));
+      const picksButton = method === 'at' && callee.type === 'MemberExpression' && isLayout(callee.object);
+      const compares = ['includes', 'has', 'isDeepStrictEqual'].includes(method) && args.some(isOutput);
+      const splitsLine = method === 'split' && literal === ' ' && nameOf(subject) === 'line';
+      const parsesCommand = commandSyntax.test(literal) && !typedWords.test(nameOf(subject));
+      // A file has a `text` too, and a list may have its own `replace`.
+      const searchesOutput =
+        isOutput(subject) &&
+        nameOf(unwrap(subject)) !== 'text' &&
+        pattern?.type !== 'ArrowFunctionExpression';
+      if (picksButton || compares || splitsLine || parsesCommand || searchesOutput) found.push(node);
+    },
+    BinaryExpression(node) {
+      const sides = [node.left, node.right];
+      const namesLabel = sides.some((each) => nameOf(unwrap(each)) === 'label') && sides.some(literalOf);
+      if (node.operator.endsWith('==') && (namesLabel || sides.every(isOutput))) found.push(node);
+    },
+  }).visit(parsed.program);
+  return found.map(({ start, end }) => text.slice(start, end).replace(/\s+/g, ' '));
+}
+
+/** Returns what a call searches, and what it searches for. */
+function searchOf({ callee, arguments: args }: CallExpression): readonly (Node | undefined)[] {
+  if (callee.type !== 'MemberExpression') return [];
+  const method = nameOf(callee);
+  if (searches.has(method)) return [callee.object, args[0]];
+  return ['test', 'exec'].includes(method) ? [args[0], callee.object] : [];
+}
+
+/** Looks through `a?.b`, `(a)` and `a ?? b`. */
+function unwrap(node: Node | null | undefined): Node | undefined {
+  if (node?.type === 'ChainExpression' || node?.type === 'ParenthesizedExpression')
+    return unwrap(node.expression);
+  return node?.type === 'LogicalExpression' ? unwrap(node.left) : (node ?? undefined);
+}
+
+function isLayout(node: Node | null | undefined): boolean {
+  return layoutNames.test(nameOf(unwrap(node)));
+}
+
+function isRendered(wrapped: Node | undefined): boolean {
+  const node = unwrap(wrapped);
+  if (node?.type !== 'CallExpression')
+    return (
+      outputNames.test(nameOf(node)) || (node?.type === 'MemberExpression' && outputFields.test(nameOf(node)))
+    );
+  const name = nameOf(node.callee);
+  return name === 'stringify' ? isRendered(node.arguments[0]) : outputRenderers.test(name);
 }
 
 function isWording(node: Node | undefined): boolean {

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { KeyName, RoleName, VaultMount, VaultPath } from '../../../../src/core/names/names.ts';
 import { renderCard } from '../../../../src/interfaces/slack/render/render.ts';
 import { splitMarkup } from '../../../../src/interfaces/slack/tokenize-input.ts';
@@ -125,11 +125,11 @@ describe('secret leaked', () => {
   test('withdraws the leak of a hash with its password, if only the bot’s record still has it', async () => {
     const harness = openPanel({ WEB_PASSWORD: 'shared', WEB_PASSWORD_HASH: undefined });
     await harness.ask('secret leaked shop/panel WEB_PASSWORD --confirm');
-    harness.vault.store.annotate('shop/panel', 'someone', false, (entry) => {
-      entry.custom = {};
-    });
-    const card = await harness.ask('secret leaked shop/panel WEB_PASSWORD --withdraw --confirm');
-    expect(wordsOf(card)).toContain('WEB_PASSWORD_HASH');
+    const withdraw = () => harness.ask('secret leaked shop/panel WEB_PASSWORD --withdraw --confirm');
+    const broken = vi.spyOn(harness.leases, 'remove').mockRejectedValue(fault('kubernetes-denied'));
+    expect((await withdraw()).state).toBe('failure');
+    broken.mockRestore();
+    expect(wordsOf(await withdraw())).toContain('WEB_PASSWORD_HASH');
     expect(wordsOf(await harness.ask('secret todo shop --kind leaked'))).not.toContain('WEB_PASSWORD');
   });
 

@@ -13,7 +13,7 @@ import { findLeaks } from '../scenarios/bot/find-leaks.ts';
 import { isFullRun } from '../support/sample.ts';
 import { encryptDocument } from '../support/sops-document.ts';
 import { casesOf, selections } from '../unit/adapters/clients/sops/arbitrary-document.ts';
-import { byValue, readPlain } from '../unit/adapters/clients/sops/compare-documents.ts';
+import { byValue } from '../unit/adapters/clients/sops/compare-documents.ts';
 import { makeKey, makeRule } from '../unit/adapters/clients/sops/make-rule.ts';
 import { decryptMany, toBeSent } from './decrypt-many.ts';
 import { decrypt, encrypt, runSops } from './servers/sops.ts';
@@ -51,43 +51,6 @@ describe('the sops CLI', () => {
       expect(byValue(read), which).toEqual(byValue(toBeSent(content)));
     }
     await rm(join(folder, '.sops.yaml'));
-  });
-
-  test('decrypts a document with every supported type, including comments', async () => {
-    const document = [
-      '# head',
-      'a: 1 # beside',
-      'b:',
-      '    # first',
-      '    c: 1.5',
-      '    # end of b',
-      'd:',
-      '    # above',
-      '    - x',
-      '    # end of d',
-      'e:',
-      '    - - 1',
-      '      - true',
-      '    - k: "2024-01-01"',
-      '      w: |',
-      '        two',
-      '        lines',
-      'f: {}',
-      'g: []',
-      'h: null',
-      'i: ""',
-      '"10": yes',
-      '"9": 1e+21',
-      '# end',
-      '',
-    ].join('\n');
-    const selection = { by: 'unencrypted_suffix', pattern: '_unencrypted' } as const;
-    const file = await encryptDocument(document, makeRule([key.recipient], { selection }), surroundings);
-    const clear = await decrypt(folder, key, file);
-    expect(byValue(readPlain(clear))).toEqual(byValue(readPlain(document)));
-    const remarks = (text: string): readonly string[] =>
-      [...text.matchAll(/# \w+.*$/gm)].map(([line]) => line);
-    expect(remarks(clear)).toEqual(remarks(document));
   });
 
   test('rejects a file whose plaintext part was changed, as it does for its own files', async () => {

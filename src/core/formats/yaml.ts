@@ -31,8 +31,6 @@ export interface ParsedYaml {
 export interface YamlOptions {
   /** Keeps the tokens that an edit of the text needs. */
   readonly keepSourceTokens?: boolean;
-  /** 'failsafe' reads every scalar as a string. */
-  readonly schema?: 'failsafe';
 }
 
 /** Parses every document in a text. Never throws: each document reports its own error in `problem`. */

@@ -4,7 +4,6 @@ import { parseTypedDuration, parseTypedTime } from '../../../src/core/typed-time
 import { readDocuments } from '../../../src/repository/yaml.ts';
 import { checkFile } from '../../../src/setup/config/checked-file.ts';
 import { Configuration } from '../../../src/setup/config/schema/schema.ts';
-import { readDocument } from '../../support/sops-document.ts';
 import { milliseconds, type Row } from './report.ts';
 import { median } from './statistics.ts';
 
@@ -32,7 +31,6 @@ const parsers: readonly (readonly [string, (size: number) => string, (text: stri
   ['a manifest, keys', wideMap, readDocuments],
   ['YAML, aliases', aliases, parseYaml],
   ['the configuration, groups', groups, (text) => checkFile(text, Configuration)],
-  ['a document for SOPS, keys', wideMap, readDocument],
   ['durations and dates', durations, parseDurations],
 ];
 

@@ -1,6 +1,6 @@
 /** Serialises a document tree as YAML, formatted as `sops` would format it. */
 
-import { type Branch, type Comment, isPlainText, type Leaf, type List, type Tree } from './document.ts';
+import { type Branch, isPlainText, type Leaf, type Tree } from './document.ts';
 
 /**
  * Writes YAML in the same layout as `sops`, so that a later edit with `sops` changes few lines. Maps and lists use
@@ -18,21 +18,9 @@ class Emitter {
   }
 
   branch({ entries }: Branch, column: number): string[] {
-    const lines: string[] = [];
-    for (const entry of entries) {
-      if (entry.kind === 'comment') lines.push(`${' '.repeat(column)}#${entry.text}`);
-      else lines.push(...this.#pair(`${' '.repeat(column)}${emitKey(entry.key)}:`, entry.value, column));
-    }
-    return closeBlock(lines, entries);
-  }
-
-  #list({ items }: List, column: number): string[] {
-    const lines: string[] = [];
-    for (const item of items) {
-      if (item.kind === 'comment') lines.push(`${' '.repeat(column)}#${item.text}`);
-      else lines.push(...this.#item(item, column));
-    }
-    return closeBlock(lines, items);
+    return entries.flatMap(({ key, value }) =>
+      this.#pair(`${' '.repeat(column)}${emitKey(key)}:`, value, column),
+    );
   }
 
   #pair(start: string, value: Tree, column: number): string[] {
@@ -40,22 +28,18 @@ class Emitter {
     if (empty !== undefined) return [`${start} ${empty}`];
     if (value.kind === 'leaf') return this.#leaf(start, value, column);
     const next = this.#childColumn(column);
-    return [start, ...(value.kind === 'list' ? this.#list(value, next) : this.branch(value, next))];
+    if (value.kind === 'branch') return [start, ...this.branch(value, next)];
+    return [start, ...value.items.flatMap((item) => this.#item(item, next))];
   }
 
   /** The first line of an item follows the `- `; the rest is indented by two columns. */
-  #item(value: Tree, column: number): string[] {
-    const start = `${' '.repeat(column)}-`;
-    const empty = emptyCollection(value);
-    if (empty !== undefined) return [`${start} ${empty}`];
-    if (value.kind === 'leaf') return this.#leaf(start, value, column);
-    const [first = '', ...rest] =
-      value.kind === 'list' ? this.#list(value, column + 2) : this.branch(value, column + 2);
-    return [`${start} ${first.slice(column + 2)}`, ...rest];
+  #item(item: Branch, column: number): string[] {
+    const [first = '', ...rest] = this.branch(item, column + 2);
+    return [`${' '.repeat(column)}- ${first.slice(column + 2)}`, ...rest];
   }
 
   #leaf(start: string, leaf: Leaf, column: number): string[] {
-    const lines = literalLines(leaf);
+    const lines = literalLines(leaf.text);
     if (lines === undefined) return [`${start} ${emitScalar(leaf)}`];
     const pad = ' '.repeat(this.#childColumn(column));
     return [`${start} ${lines.header}`, ...lines.body.map((line) => (line === '' ? '' : `${pad}${line}`))];
@@ -80,25 +64,11 @@ const unprintable = /[^\x20-\x7e\u00a0-\u2027\u202a-\ud7ff\ue000-\ufefe\uff00-\u
  * Writes a leaf on one line, in the style that Go's YAML library chooses: plain if possible, else single
  * quotes, else double quotes.
  */
-export function emitScalar({ type, text }: Leaf): string {
-  if (type === 'null') return 'null';
+function emitScalar({ type, text }: Leaf): string {
   if (type === 'bool') return text.toLowerCase();
-  if (type === 'float') return withExponent(text);
-  if (type !== 'str') return text;
   if (text === '' || !isPlainText(text)) return doubleQuoted(text);
   if (unprintable.test(text) || /^ | $/.test(text)) return doubleQuoted(text);
   return isPlainForm(text) ? text : `'${text.replaceAll("'", "''")}'`;
-}
-
-/**
- * Formats a float as Go does, with an exponent if it is very small or at least a million. Without the exponent, a
- * large float would be read as an integer, and rejected if it exceeds 64 bits.
- */
-function withExponent(text: string): string {
-  const [mantissa = '', exponent = ''] = Number(text).toExponential().split('e');
-  const power = Number(exponent);
-  if (power >= -4 && power < 6) return text;
-  return `${mantissa}e${power < 0 ? '-' : '+'}${String(Math.abs(power)).padStart(2, '0')}`;
 }
 
 function doubleQuoted(text: string): string {
@@ -120,28 +90,16 @@ function isPlainForm(text: string): boolean {
   return !/:(?: |$)| #/.test(text);
 }
 
-/**
- * Adds an empty line if a map or list ends with a comment. Without it, a parser would attach the comment to whatever
- * comes next.
- */
-function closeBlock(
-  lines: string[],
-  entries: readonly (Tree | Comment | { readonly kind: 'pair' })[],
-): string[] {
-  return entries.at(-1)?.kind === 'comment' ? [...lines, ''] : lines;
-}
-
 function emptyCollection(tree: Tree): string | undefined {
   if (tree.kind === 'list') return tree.items.length === 0 ? '[]' : undefined;
   return tree.kind === 'branch' && tree.entries.length === 0 ? '{}' : undefined;
 }
 
 /** Writes a multi-line string as a literal block. Undefined if it needs quotes. */
-export function literalLines({
-  type,
-  text,
-}: Leaf): { readonly header: string; readonly body: readonly string[] } | undefined {
-  if (type !== 'str' || !text.includes('\n')) return undefined;
+function literalLines(
+  text: string,
+): { readonly header: string; readonly body: readonly string[] } | undefined {
+  if (!text.includes('\n')) return undefined;
   const lines = text.split('\n');
   const ended = lines.at(-1) === '' && lines.length > 1;
   const body = ended ? lines.slice(0, -1) : lines;

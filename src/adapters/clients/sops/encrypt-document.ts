@@ -5,16 +5,7 @@ import { Encrypter as AgeEncrypter, armor } from 'age-encryption';
 import type { Clock } from '../../../core/clock.ts';
 import type { EncryptionRule, Selection, SelectionKind } from '../../../core/ports/encrypter.ts';
 import type { Random } from '../../../core/secret-value.ts';
-import {
-  type Branch,
-  branch,
-  type Comment,
-  type Leaf,
-  type LeafType,
-  type List,
-  type Tree,
-  text,
-} from './document.ts';
+import { type Branch, branch, type Leaf, type Tree, text } from './document.ts';
 import { emitYaml } from './emit-yaml.ts';
 import { compilePattern, oneLine, sopsError } from './rules.ts';
 
@@ -61,11 +52,7 @@ export async function buildEncryptedFile(
 }
 
 /** Encrypts one value, bound to its path in the file. */
-export type EncryptText = (
-  type: Exclude<LeafType, 'null'> | 'comment',
-  text: string,
-  location: string,
-) => string;
+export type EncryptText = (type: Leaf['type'], text: string, location: string) => string;
 
 /** The SOPS format uses a 32-byte IV, although 12 bytes is usual for GCM. */
 const ivSize = 32;
@@ -106,36 +93,29 @@ interface Walk {
   readonly hash: Hash;
 }
 
-/** Decides whether to encrypt the value or comment at a location. */
-export type Select = (location: Location) => boolean;
+/** The keys leading to a value, without list indexes. */
+type Path = readonly string[];
 
-export interface Location {
-  /** The keys leading to the location, without list indexes. */
-  readonly path: readonly string[];
-  /**
-   * The comments directly above each level, outermost first. If the location is a comment, that comment is the last
-   * entry.
-   */
-  readonly comments: readonly (readonly string[])[];
-  readonly isComment: boolean;
-}
+/** Decides whether to encrypt the value at a path. */
+type Select = (path: Path) => boolean;
 
 /** Encrypts what the rule selects. Throws sops-left-clear if a secret leaf would stay unencrypted. */
 export function encryptTree(tree: Branch, rule: EncryptionRule, encryptText: EncryptText): Encrypted {
   const hash = createHash('sha512');
   if (rule.macOnlyEncrypted) hash.update(onlyEncryptedPrefix);
   const walk: Walk = { rule, select: createSelector(rule.selection), encryptText, hash };
-  const encrypted = encryptBranch(walk, tree, { path: [], comments: [] });
+  const encrypted = encryptBranch(walk, tree, []);
   return { tree: encrypted, digest: hash.digest('hex').toUpperCase() };
 }
 
-/** Selects as `sops` does: one matching key in the path, or one matching comment above, is enough. */
-export function createSelector({ by, pattern }: Selection): Select {
+/** Selects as `sops` does: one matching key in the path is enough. */
+function createSelector({ by, pattern }: Selection): Select {
   const find = by.endsWith('_regex') ? compilePattern(pattern, () => invalidPattern(by)) : undefined;
   const inKey = find ?? ((key: string) => key.endsWith(pattern));
   const selectsMatches = !by.startsWith('un');
-  if (!by.endsWith('comment_regex')) return ({ path }) => path.some(inKey) === selectsMatches;
-  return (location) => commentsAbove(location, selectsMatches).some(inKey) === selectsMatches;
+  // The bot writes no comments, so a pattern for them matches nothing.
+  if (by.endsWith('comment_regex')) return () => !selectsMatches;
+  return (path) => path.some(inKey) === selectsMatches;
 }
 
 function invalidPattern(by: SelectionKind): Error {
@@ -146,120 +126,31 @@ function invalidPattern(by: SelectionKind): Error {
   });
 }
 
-/**
- * Returns the comments that decide whether a location is encrypted. A comment that turns encryption on doesn't apply
- * to itself, and a comment that turns encryption off does, so that both stay readable.
- */
-function commentsAbove({ comments, isComment }: Location, selectsMatches: boolean): readonly string[] {
-  const all = comments.flat();
-  return selectsMatches && isComment ? all.slice(0, -1) : all;
-}
-
-type Position = Omit<Location, 'isComment'>;
-
-function encryptBranch(walk: Walk, { entries }: Branch, position: Position): Branch {
-  assertNoTrailingComment(walk.rule, entries);
-  const level = new Level(walk, position);
+function encryptBranch(walk: Walk, { entries }: Branch, path: Path): Branch {
   return {
     kind: 'branch',
-    entries: entries.map((entry) =>
-      entry.kind === 'comment'
-        ? level.comment(entry)
-        : { ...entry, value: level.value(entry.value, [...position.path, entry.key]) },
-    ),
+    entries: entries.map((entry) => ({
+      ...entry,
+      value: encryptValue(walk, entry.value, [...path, entry.key]),
+    })),
   };
 }
 
-/**
- * Parsers sometimes attach a comment at the end of a map or list to the entry that follows. If the rule selects by
- * comment, the wrong leaves could then be encrypted, so such documents are rejected.
- */
-function assertNoTrailingComment(
-  { name, selection }: EncryptionRule,
-  entries: readonly { readonly kind: string }[],
-): void {
-  if (!selection.by.endsWith('comment_regex') || entries.at(-1)?.kind !== 'comment') return;
-  throw sopsError('sops-document', {
-    activity: `encrypting with ${name}`,
-    problem: `a YAML map or list ends with a comment, so Chatelaine can’t tell which values the ${selection.by} setting applies to`,
-    next: 'Move the comment above an entry.',
-  });
+function encryptValue(walk: Walk, tree: Tree, path: Path): Tree {
+  if (tree.kind === 'branch') return encryptBranch(walk, tree, path);
+  if (tree.kind === 'leaf') return encryptLeaf(walk, tree, path);
+  return { kind: 'list', items: tree.items.map((item) => encryptBranch(walk, item, path)) };
 }
 
-/** Tracks the comments within one map or list. A comment applies to the next entry and all its descendants. */
-class Level {
-  readonly #walk: Walk;
-  readonly #position: Position;
-  #above: readonly string[] = [];
-
-  constructor(walk: Walk, position: Position) {
-    this.#walk = walk;
-    this.#position = position;
-  }
-
-  comment(comment: Comment): Comment {
-    const { path, comments } = this.#position;
-    this.#above = [...this.#above, comment.text];
-    return encryptComment(this.#walk, comment, { path, comments: [...comments, this.#above] });
-  }
-
-  value(value: Tree, path: readonly string[]): Tree {
-    const comments = [...this.#position.comments, this.#above];
-    this.#above = [];
-    return encryptValue(this.#walk, value, { path, comments });
-  }
-}
-
-function encryptComment({ rule, select, encryptText }: Walk, comment: Comment, position: Position): Comment {
-  if (!select({ ...position, isComment: true })) return comment;
-  const encrypted = encryptText('comment', comment.text, authenticatedPath(position));
-  const { by, pattern } = rule.selection;
-  // Refuse a pattern that matches the comment's ciphertext. When decrypting, `sops` tests the pattern against the
-  // encrypted comment, and would wrongly treat it as plaintext.
-  if (by === 'unencrypted_comment_regex' && compilePattern(pattern, Error)(encrypted))
-    throw patternMatchesCiphertext(rule);
-  return { kind: 'comment', text: encrypted };
-}
-
-function authenticatedPath({ path }: Position): string {
-  return `${path.join(':')}:`;
-}
-
-function patternMatchesCiphertext(rule: EncryptionRule): Error {
-  return sopsError('sops-rule-unusable', {
-    activity: `encrypting with ${rule.name}`,
-    problem:
-      'the rule’s unencrypted_comment_regex also matches encrypted comments, so sops couldn’t decrypt the file',
-    next: 'Use a pattern that doesn’t match ENC[…] text.',
-  });
-}
-
-function encryptValue(walk: Walk, tree: Tree, position: Position): Tree {
-  if (tree.kind === 'branch') return encryptBranch(walk, tree, position);
-  return tree.kind === 'list' ? encryptList(walk, tree, position) : encryptLeaf(walk, tree, position);
-}
-
-function encryptList(walk: Walk, { items }: List, position: Position): List {
-  assertNoTrailingComment(walk.rule, items);
-  const level = new Level(walk, position);
-  return {
-    kind: 'list',
-    items: items.map((item) =>
-      item.kind === 'comment' ? level.comment(item) : level.value(item, position.path),
-    ),
-  };
-}
-
-function encryptLeaf({ rule, select, encryptText, hash }: Walk, leaf: Leaf, position: Position): Leaf {
-  if (leaf.type === 'null') return leaf;
-  const selected = select({ ...position, isComment: false });
+function encryptLeaf({ rule, select, encryptText, hash }: Walk, leaf: Leaf, path: Path): Leaf {
+  const selected = select(path);
   if (selected || !rule.macOnlyEncrypted) hash.update(leaf.text, 'utf8');
-  if (selected) return text(encryptText(leaf.type, leaf.text, authenticatedPath(position)));
-  if (leaf.secret) throw plaintextValueError(rule, position);
+  if (selected) return text(encryptText(leaf.type, leaf.text, `${path.join(':')}:`));
+  if (leaf.secret) throw plaintextValueError(rule, path);
   return leaf;
 }
 
-function plaintextValueError(rule: EncryptionRule, { path }: Position): Error {
+function plaintextValueError(rule: EncryptionRule, path: Path): Error {
   return sopsError('sops-left-clear', {
     activity: `encrypting with ${rule.name}`,
     problem: `the ${rule.selection.by} setting in .sops.yaml (${oneLine(rule.selection.pattern)}) would leave ${oneLine(path.join('.'))} in plaintext`,

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { Document, Pair, Scalar, visit, YAMLMap, YAMLSeq } from 'yaml';
+import { Document, Pair, Scalar, YAMLMap } from 'yaml';
 import type { Selection } from '../../../../../src/core/ports/encrypter.ts';
 import { anyCharacter } from '../../../../support/any-character.ts';
 import type { Read, ReadMap } from './read-sops.ts';
@@ -26,8 +26,6 @@ const shapesOf = (among: readonly Selection[]) =>
 export interface Sample {
   readonly text: string;
   readonly content: ReadMap;
-  /** Has a comment at the end of a map or list, which is refused by rules that select by comments. */
-  readonly endsInComment: boolean;
 }
 
 interface Drawn {
@@ -117,68 +115,14 @@ const textLeaf = fc
     return { value: text, node };
   });
 
-function plain(value: Read, source: string): Drawn {
-  const node = new Scalar(source);
-  node.type = 'PLAIN';
-  return { value, node };
-}
-
-const integers = fc
-  .bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })
-  .map((value) => plain({ number: String(value) }, String(value)));
-
-const fractions = fc
-  .double({ noNaN: true, noDefaultInfinity: true })
-  .map(String)
-  // Without a point or an exponent it would be an integer, perhaps one beyond 64 bits.
-  .filter((source) => /[.e]/.test(source))
-  .map((source) => plain({ number: source }, source));
-
-const others = fc.constantFrom(
-  plain(true, 'true'),
-  plain(false, 'False'),
-  plain(null, 'null'),
-  plain(null, '~'),
-  plain('yes', 'yes'),
-  plain('2024-01-01', '2024-01-01'),
-  plain('plain words', 'plain words'),
-  plain({ number: '12.5' }, '12.50'),
-  plain({ number: '-0.5' }, '-.5'),
-);
-
-const comments = fc.option(fc.constantFrom(' a remark', ' seal this', ' leave this', 'two\n lines'), {
-  freq: 5,
-  nil: undefined,
-});
-
-const { map } = fc.letrec<{ tree: Drawn; map: Drawn; list: Drawn }>((tie) => ({
-  tree: fc.oneof(
-    { maxDepth: 4, withCrossShrink: true },
-    fc.oneof(textLeaf, integers, fractions, others),
-    tie('map'),
-    tie('list'),
-  ),
-  list: fc
-    .tuple(fc.array(fc.tuple(comments, tie('tree')), { maxLength: 4 }), fc.boolean(), comments)
-    .map(([items, flow, end]): Drawn => {
-      const node = new YAMLSeq();
-      node.flow = flow && !items.some(([remark]) => remark !== undefined);
-      node.items = items.map(([remark, item]) => commented(item.node, remark));
-      if (end !== undefined && !node.flow && items.length > 0) node.comment = end;
-      return { value: items.map(([, { value }]) => value), node };
-    }),
+const { map } = fc.letrec<{ tree: Drawn; map: Drawn }>((tie) => ({
+  tree: fc.oneof({ maxDepth: 4, withCrossShrink: true }, textLeaf, tie('map')),
   map: fc
-    .tuple(
-      fc.uniqueArray(fc.tuple(keys, comments, tie('tree')), { maxLength: 5, selector: ([key]) => key }),
-      comments,
-    )
-    .map(([entries, end]): Drawn => {
+    .uniqueArray(fc.tuple(keys, tie('tree')), { maxLength: 5, selector: ([key]) => key })
+    .map((entries): Drawn => {
       const node = new YAMLMap();
-      node.items = entries.map(
-        ([key, remark, { node: value }]) => new Pair(commented(keyNode(key), remark), value),
-      );
-      if (end !== undefined && entries.length > 0) node.comment = end;
-      return { value: { map: entries.map(([key, , { value }]) => [key, value]) }, node };
+      node.items = entries.map(([key, { node: value }]) => new Pair(keyNode(key), value));
+      return { value: { map: entries.map(([key, { value }]) => [key, value]) }, node };
     }),
 }));
 
@@ -188,12 +132,7 @@ function keyNode(key: string): Scalar {
   return node;
 }
 
-function commented<T>(node: T, remark: string | undefined): T {
-  if (remark !== undefined) (node as { commentBefore?: string }).commentBefore = remark;
-  return node;
-}
-
-/** Documents of every shape that a file can have. */
+/** Documents of maps and strings, as a Secret is. */
 const samples: fc.Arbitrary<Sample> = map
   .filter(
     ({ value }) =>
@@ -202,21 +141,10 @@ const samples: fc.Arbitrary<Sample> = map
   .map(({ value, node }) => {
     const document = new Document(undefined, { schema: 'failsafe' });
     document.contents = node as typeof document.contents;
-    let endsInComment = false;
-    visit(document, {
-      Collection: (_, { comment }) => {
-        endsInComment ||= typeof comment === 'string';
-      },
-    });
-    return { text: document.toString({ lineWidth: 0 }), content: value as ReadMap, endsInComment };
+    return { text: document.toString({ lineWidth: 0 }), content: value as ReadMap };
   });
 
-/** Documents, each with a rule that can encrypt it. */
-export const casesOf = (among: readonly Selection[]) =>
-  fc
-    .tuple(samples, shapesOf(among))
-    .filter(
-      ([{ endsInComment }, { selection }]) => !(endsInComment && selection.by.endsWith('comment_regex')),
-    );
+/** Documents, each with a rule. */
+export const casesOf = (among: readonly Selection[]) => fc.tuple(samples, shapesOf(among));
 
 export const cases = casesOf(selections);

@@ -17,8 +17,6 @@ export interface ReadFile {
   readonly macHolds: boolean;
   /** Paths of the encrypted leaves; lists have no index. */
   readonly encrypted: readonly string[];
-  /** The encrypted comments, each decrypted with one of the file's paths. */
-  readonly comments: readonly string[];
   readonly sops: Readonly<Record<string, unknown>>;
 }
 
@@ -29,7 +27,6 @@ interface Walk {
   readonly macOnlyEncrypted: boolean;
   readonly hash: ReturnType<typeof createHash>;
   readonly encrypted: string[];
-  readonly places: Set<string>;
 }
 
 /** Decrypts a file with one age identity and checks its MAC. Throws if a value doesn't decrypt. */
@@ -46,7 +43,6 @@ export async function readSops(file: string, identity: string): Promise<ReadFile
     hash,
     macOnlyEncrypted: sops['mac_only_encrypted'] === true,
     encrypted: [],
-    places: new Set([':']),
   };
   const read = readMap(walk, contents, []);
   const mac = open(key, String(sops['mac']), String(sops['lastmodified']));
@@ -54,7 +50,6 @@ export async function readSops(file: string, identity: string): Promise<ReadFile
     content: { map: read.map.filter(([name]) => name !== 'sops') },
     macHolds: mac.text === hash.digest('hex').toUpperCase(),
     encrypted: walk.encrypted,
-    comments: [...file.matchAll(/^\s*#(ENC\[.*)$/gm)].map(([, text = '']) => decryptComment(walk, text)),
     sops,
   };
 }
@@ -81,19 +76,6 @@ function open(key: Buffer, sealed: string, place: string): { type: string; text:
   return { type, text: bytes.toString('utf8') };
 }
 
-function decryptComment({ key, places }: Walk, sealed: string): string {
-  for (const place of Array.from(places)) {
-    try {
-      return open(key, sealed, place).text;
-    } catch {
-      // Comments mostly appear in path order, so try this path last from now on.
-      places.delete(place);
-      places.add(place);
-    }
-  }
-  throw new Error('a comment decrypts at no place');
-}
-
 function readMap(walk: Walk, map: YAMLMap, path: readonly string[]): ReadMap {
   return {
     map: map.items.map((pair) => {
@@ -106,7 +88,6 @@ function readMap(walk: Walk, map: YAMLMap, path: readonly string[]): ReadMap {
 }
 
 function readNode(walk: Walk, node: Node | null, path: readonly string[]): Read {
-  walk.places.add(`${path.join(':')}:`);
   if (isMap(node)) return readMap(walk, node, path);
   if (isSeq<Node>(node)) return node.items.map((item) => readNode(walk, item, path));
   if (!isScalar(node)) return null;

@@ -73,3 +73,15 @@ export function upperSnakeCase(name: string): string {
     .replace(/[._-]+/g, '_')
     .toUpperCase();
 }
+
+/** Compares by code units. Names are ASCII, and localeCompare is many times slower for thousands of them. */
+export function compareNames(a: string, b: string): number {
+  if (a === b) return 0;
+  return a < b ? -1 : 1;
+}
+
+/** Shortens a text to `maxLength` characters, with an ellipsis. It never splits a character. */
+export function truncate(text: string, maxLength: number): string {
+  const characters = Array.from(text);
+  return characters.length > maxLength ? `${characters.slice(0, maxLength - 1).join('')}…` : text;
+}

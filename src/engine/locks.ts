@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import type { Call } from '../core/async/call.ts';
 import type { Clock } from '../core/clock.ts';
-import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { ChatelaineError, fallBackOn, isKnownError } from '../core/errors.ts';
 import { ignoreConflict, type Lease, type Leases } from '../core/ports/leases.ts';
 import { describeDuration } from '../core/time.ts';
 import { isAbandoned } from './journal/abandoned.ts';
@@ -183,12 +183,6 @@ export async function releaseLocks(
 }
 
 /** Returns false if the Lease has changed since it was read. */
-async function removeIfUnchanged(leases: Leases, lease: Lease, call: Call): Promise<boolean> {
-  try {
-    await leases.remove(lease, call);
-    return true;
-  } catch (error) {
-    if (isKnownError(error, 'kubernetes-conflict')) return false;
-    throw error;
-  }
+function removeIfUnchanged(leases: Leases, lease: Lease, call: Call): Promise<boolean> {
+  return leases.remove(lease, call).then(() => true, fallBackOn(['kubernetes-conflict'], false));
 }

@@ -9,18 +9,13 @@ import type { Log } from '../core/log.ts';
 import type { Actor, VaultPath } from '../core/names/names.ts';
 import type { Permit } from '../core/permit.ts';
 import type { PlannedOperation, PlanStep } from '../core/plan.ts';
-import type { Certificates } from '../core/ports/certificates.ts';
-import type { Cluster } from '../core/ports/cluster.ts';
-import type { Databases } from '../core/ports/databases.ts';
-import type { Deployer } from '../core/ports/deployer.ts';
+import type { ClusterPorts } from '../core/ports/cluster-ports.ts';
 import type { FleetLayout, ViewName } from '../core/ports/fleet.ts';
 import type { GitHost } from '../core/ports/git-host.ts';
 import type { WorkerWithIssuers } from '../core/ports/issuers.ts';
-import type { SecretSync } from '../core/ports/secret-sync.ts';
 import type { Snapshots } from '../core/ports/snapshots.ts';
 import type { MessageRef, ReplyTarget, StoredRequest } from '../core/ports/surface.ts';
 import type { Vault } from '../core/ports/vault.ts';
-import type { Workloads } from '../core/ports/workloads.ts';
 import type { AddNote, StoredNote } from '../core/request-notes.ts';
 import type { ResultFacts } from '../core/result/schema.ts';
 import type { ConfirmedFindings, GatedChange } from './gate.ts';
@@ -448,18 +443,12 @@ export interface Settings {
 }
 
 /** The external systems. */
-export interface Ports {
+export interface Ports extends ClusterPorts {
   readonly vault: Vault;
-  readonly cluster: Cluster;
-  readonly secretSync: SecretSync;
-  readonly workloads: Workloads;
-  readonly databases: Databases;
   /** Absent if the configuration names no CronJob that takes Raft snapshots. */
   readonly snapshots?: Snapshots | undefined;
   /** Absent if the worker isn't enabled. */
   readonly worker?: WorkerWithIssuers | undefined;
-  readonly deployer: Deployer;
-  readonly certificates: Certificates;
   /** Absent if no Git host is configured. */
   readonly gitHost?: GitHost;
 }

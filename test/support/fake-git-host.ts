@@ -32,7 +32,6 @@ const bot = 'chatelaine-bot';
 export class FakeGitHost implements GitHost {
   readonly repository = RepositoryName.parse('robin/home-ops');
   readonly base = BranchName.parse('main');
-  readonly identity = 'fake-forge';
   readonly fails = new Map<keyof GitHost, unknown[]>();
   readonly did: string[] = [];
   /** The number of times that a pull request's state was read. */
@@ -170,7 +169,6 @@ export class FakeGitHost implements GitHost {
       url: 'https://github.com/robin/home-ops',
       base: this.base,
       archived: false,
-      isPrivate: true,
       bot,
       may: { write: 'yes', propose: 'yes', setStatus: 'yes', administer: 'no' },
     } as const;

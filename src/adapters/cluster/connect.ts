@@ -4,18 +4,14 @@ import type { Call } from '../../core/async/call.ts';
 import { type Clock, systemClock } from '../../core/clock.ts';
 import type { Log } from '../../core/log.ts';
 import type { ObjectName } from '../../core/names/names.ts';
-import type { Certificates } from '../../core/ports/certificates.ts';
-import type { Cluster, FetchSchema } from '../../core/ports/cluster.ts';
-import type { Databases } from '../../core/ports/databases.ts';
-import type { Deployer } from '../../core/ports/deployer.ts';
+import type { FetchSchema } from '../../core/ports/cluster.ts';
+import type { ClusterPorts } from '../../core/ports/cluster-ports.ts';
 import type { DoctorCheck } from '../../core/ports/doctor.ts';
 import { issuerLabel } from '../../core/ports/issuer-job.ts';
 import type { WorkerWithIssuers } from '../../core/ports/issuers.ts';
 import type { Leases } from '../../core/ports/leases.ts';
-import type { SecretSync } from '../../core/ports/secret-sync.ts';
 import type { Snapshots } from '../../core/ports/snapshots.ts';
 import type { Replication } from '../../core/ports/vault.ts';
-import type { Workloads } from '../../core/ports/workloads.ts';
 import { headerSafe } from '../../core/sanitize.ts';
 import { PolicyCheck, type PolicyOptions } from '../admission/policy-check.ts';
 import { createCertificates } from '../cert-manager/certificates.ts';
@@ -111,17 +107,11 @@ export interface Timing {
   readonly refetchAfterMs: number;
 }
 
-export interface KubernetesAdapter {
-  readonly cluster: Cluster;
-  readonly secretSync: SecretSync;
-  readonly workloads: Workloads;
-  readonly databases: Databases;
+export interface KubernetesAdapter extends ClusterPorts {
   /** Absent if the configuration names no CronJob that takes Raft snapshots. */
   readonly snapshots?: Snapshots | undefined;
   /** Returns the worker for one KV mount. Undefined if the worker isn't enabled. */
   workerFor(target: WorkerTarget): WorkerWithIssuers | undefined;
-  readonly deployer: Deployer;
-  readonly certificates: Certificates;
   readonly leases: Leases;
   /** The API server's wall clock, for times that bot pods store for each other. */
   readonly clock: Clock;

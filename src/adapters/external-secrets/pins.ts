@@ -3,13 +3,9 @@
  * a write reached its Secret.
  */
 
+import { keysOverlap } from '../../core/names/names.ts';
 import type { SecretRead, SyncedSecret, VaultWrite } from '../../core/ports/secret-sync.ts';
 import type { SyncDoubt } from '../../core/reasons/external-secrets.ts';
-
-/** Whether one of the two keys is the other, or is nested inside it. */
-export function keysOverlap(one: string, other: string): boolean {
-  return one === other || one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
-}
 
 /**
  * Returns the reasons why a successful sync doesn't prove that this write reached the Secret. A pinned version is not

@@ -1,7 +1,7 @@
 /** Resolves an ExternalSecret's references against its stores, to find what it reads from the bot's Vault. */
 
 import { compactList } from '../../core/compact-list.ts';
-import type { VaultPath } from '../../core/names/names.ts';
+import { keysOverlap, type VaultPath } from '../../core/names/names.ts';
 import type { SecretRead, SyncedSecret, UnsupportedRead } from '../../core/ports/secret-sync.ts';
 import { credentialsPath } from '../../core/ports/vault.ts';
 import { trimSlashes } from '../../core/text.ts';
@@ -12,7 +12,6 @@ import type { Reference, SecretSummary, StoreRef } from './external-secret.ts';
 import { type FindSearch, findMayMatch, searchesOf } from './find.ts';
 import { type LayoutLookup, possiblePaths, rawPath, type VaultLayout } from './key-paths.ts';
 import { parseKey, parsePath } from './names.ts';
-import { keysOverlap } from './pins.ts';
 import { readsResponse, withV2Property } from './stores/kv-v1.ts';
 import type { StoreSummary } from './stores/stores.ts';
 import { findUpdateBlocker, noNewValueReason, unsyncableReason, unverifiableReasons } from './sync/rules.ts';

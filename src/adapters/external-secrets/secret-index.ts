@@ -2,6 +2,7 @@
 
 import { MultiMap } from '../../core/multi-map.ts';
 import {
+  byName,
   formatObjectName,
   type ObjectName,
   type QualifiedNamespace,
@@ -19,6 +20,7 @@ import type {
 } from '../../core/ports/secret-sync.ts';
 import { credentialsPath, type StaticRole } from '../../core/ports/vault.ts';
 import type { SyncDoubt } from '../../core/reasons/external-secrets.ts';
+import { compareNames } from '../../core/text.ts';
 import { type EngineCredential, parseCredential } from './engine-credentials.ts';
 import {
   type GeneratorSource,
@@ -514,7 +516,7 @@ export class SecretIndex {
         ...(allows && { allows }),
         ...(vault?.version === 'v1' && { isKvV1: true as const }),
       }))
-      .toSorted((a, b) => compare(a.namespace ?? '', b.namespace ?? '') || compare(a.name, b.name));
+      .toSorted((a, b) => compareNames(a.namespace ?? '', b.namespace ?? '') || compareNames(a.name, b.name));
   }
 
   #storeChanged(store: string): void {
@@ -587,15 +589,6 @@ function targetOf({ name, targetSecret }: SecretSummary): string {
 /** `secret retained` is not a failure: External Secrets found no data, and the Secret keeps its previous content. */
 function isFailing({ ready }: SecretSummary): boolean {
   return ready.status === 'False' || ready.reason === 'SecretMissing' || ready.reason === 'SecretDeleted';
-}
-
-function byName(a: ObjectName, b: ObjectName): number {
-  return compare(a.namespace, b.namespace) || compare(a.name, b.name);
-}
-
-function compare(a: string, b: string): number {
-  if (a === b) return 0;
-  return a < b ? -1 : 1;
 }
 
 function textKeysOf({ templateTexts, renamedInTemplate }: SecretSummary): Pick<SecretOwner, 'textKeys'> {

@@ -20,14 +20,13 @@ export async function listStores(send: Send, call: Call): Promise<readonly Vault
 }
 
 function readVaultStore(kind: VaultStore['kind'], object: unknown): VaultStore | undefined {
-  const { vault, ready, name, namespace } = readStore(kind, object);
+  const { vault, name, namespace } = readStore(kind, object);
   const login = readStoreAuth(object);
   if (vault === undefined || login === undefined || !URL.canParse(vault.server)) return undefined;
   return {
     kind,
     namespace,
     name,
-    isReady: ready.status === 'True',
     server: vault.server,
     vaultNamespace: vault.namespace,
     mount: vault.path,

@@ -7,22 +7,7 @@ import { targetStoredCommands } from '../../core/cards/commands.ts';
 import { amendError, isKnownError } from '../../core/errors.ts';
 import { inCluster, withoutCluster } from '../../core/names/cluster-prefix.ts';
 import type { ClusterName } from '../../core/names/names.ts';
-import type { Certificates } from '../../core/ports/certificates.ts';
-import type { Cluster } from '../../core/ports/cluster.ts';
-import type { Databases } from '../../core/ports/databases.ts';
-import type { Deployer } from '../../core/ports/deployer.ts';
-import type { SecretSync } from '../../core/ports/secret-sync.ts';
-import type { Workloads } from '../../core/ports/workloads.ts';
-
-/** The ports that exist once for each cluster. */
-export interface ClusterPorts {
-  readonly cluster: Cluster;
-  readonly secretSync: SecretSync;
-  readonly workloads: Workloads;
-  readonly databases: Databases;
-  readonly deployer: Deployer;
-  readonly certificates: Certificates;
-}
+import type { ClusterPorts } from '../../core/ports/cluster-ports.ts';
 
 interface Namespaced {
   readonly namespace?: string | undefined;

@@ -25,13 +25,12 @@ export interface Kustomization extends PlainObjectName {
    */
   readonly variables?: Readonly<Record<string, string>>;
   /** How it decrypts files. Absent if it can't. */
-  readonly decryption?: { readonly provider: string; readonly secret?: string };
+  readonly decryption?: { readonly provider: string };
   /**
    * The Secrets in its namespace that it needs for decryption, for variable substitution, or to reach another
    * cluster.
    */
   readonly secrets: readonly string[];
-  readonly prunes: boolean;
   /** Whether it is Ready only once everything that it applies is. */
   readonly waits: boolean;
   readonly suspended: boolean;
@@ -81,7 +80,6 @@ const KustomizationManifest = z.object({
   spec: z.object({
     path: boundedText().nullish(),
     components: listOf(boundedText()),
-    prune: z.boolean().nullish(),
     wait: z.boolean().nullish(),
     suspend: z.boolean().nullish(),
     targetNamespace: Namespace.nullish(),
@@ -127,14 +125,13 @@ export function readKustomization(object: unknown): Kustomization | undefined {
     path: folderOf(spec.path ?? ''),
     components: spec.components.map((each) => folderOf(join('/', spec.path ?? '', each))),
     secrets: secretsOf(spec),
-    prunes: spec.prune === true,
     waits: spec.wait === true,
     suspended: spec.suspend === true,
     dependsOn: spec.dependsOn.map((each) => inNamespace(each, metadata.namespace)),
     ...omitNullish({
       targetNamespace: spec.targetNamespace,
       serviceAccount: spec.serviceAccountName,
-      decryption: decryptionOf(spec.decryption),
+      decryption: spec.decryption ? { provider: spec.decryption.provider } : undefined,
       variables: variablesOf(spec.postBuild),
     }),
     ...statusOf(status, kind),
@@ -171,11 +168,6 @@ function secretsOf({ decryption, postBuild, kubeConfig }: KustomizationManifest[
     ({ kind, optional }) => kind === 'Secret' && optional !== true,
   );
   return [decryption?.secretRef, kubeConfig?.secretRef, ...variables].flatMap((each) => each?.name ?? []);
-}
-
-function decryptionOf(decryption: KustomizationManifest['spec']['decryption']): Kustomization['decryption'] {
-  if (decryption == null) return undefined;
-  return { provider: decryption.provider, ...omitNullish({ secret: decryption.secretRef?.name }) };
 }
 
 /** For any source but a GitRepository, the revision is a digest, and the origin revision holds the commit. */

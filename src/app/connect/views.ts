@@ -4,9 +4,9 @@
  */
 
 import { federate } from '../../adapters/fleet/federated/federate.ts';
-import type { ClusterPorts } from '../../adapters/fleet/member.ts';
 import { withoutForeignRoleReaders } from '../../adapters/fleet/role-readers.ts';
 import type { ClusterName } from '../../core/names/names.ts';
+import type { ClusterPorts } from '../../core/ports/cluster-ports.ts';
 import {
   clustersOfVault,
   type FleetMount,

@@ -56,10 +56,9 @@ export function consumersOfReaders(
 export async function observeConsumers(
   context: ObserveContext,
   consumers: readonly Consumer[],
-  options?: ObserveOptions,
 ): Promise<readonly ObservedConsumer[]> {
   const workloads = consumers.map(({ workload }) => workload).filter(expectsPods);
-  const pods = await listPodsOf(context, workloads, options);
+  const pods = await listPodsOf(context, workloads);
   return consumers.map((each) => ({ ...each, pods: pods.get(formatWorkload(each.workload)) }));
 }
 

@@ -1,6 +1,6 @@
 /** Adds the readers and workloads that appeared while the bot waited for a person's command to the delivery. */
 
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { formatObjectName, type KeyName, type ObjectName, type VaultPath } from '../../core/names/names.ts';
 import { writtenTime } from '../../core/ports/vault.ts';
@@ -51,14 +51,13 @@ export async function withNewReaders(
       await withBaselines(context, onlyNew(await planAgain(context, written), planned)),
       written,
     );
-  const added = await retryWhileUnavailable(context.clock, context.call, search, { timeoutMs }).catch(
-    (error: unknown): DeliveredTo => {
-      if (!isRecoverable(error, context.call)) throw error;
-      const reason = { code: 'kind-unlisted', error: error.problem } as const;
-      const others = [unverifiableHolder({ kind: '', name: 'new readers', reason })];
-      return { readers: [], consumers: [], databaseUsers: [], others };
-    },
-  );
+  const added = await attempt(context.call, () =>
+    retryWhileUnavailable(context.clock, context.call, search, { timeoutMs }),
+  ).recover((error): DeliveredTo => {
+    const reason = { code: 'kind-unlisted', error: error.problem } as const;
+    const others = [unverifiableHolder({ kind: '', name: 'new readers', reason })];
+    return { readers: [], consumers: [], databaseUsers: [], others };
+  });
   const replaced = new Set(added.consumers.map(formatWorkload));
   const used = new Set(added.consumers.flatMap(({ readers }) => readers));
   const others = [...(planned.others ?? []), ...(added.others ?? [])].filter(

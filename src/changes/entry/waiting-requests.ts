@@ -25,7 +25,6 @@ const awaitedWrites: Readonly<Record<string, z.ZodType<z.infer<typeof Paths>>>> 
 interface WaitingRequest {
   readonly id: string;
   readonly record: JournalEntry;
-  readonly requestId: string;
   /** The newest version that the request knows not to be its own. */
   readonly before: number;
 }
@@ -39,10 +38,10 @@ export async function findWaitingRequests(
   return leases.flatMap((lease) => {
     const { record } = records.read(journals, lease);
     if (record?.phase !== 'working') return [];
-    const { kind, state, requestId, view: { vault } = view } = record;
+    const { kind, state, view: { vault } = view } = record;
     if (vault !== view.vault || state['mount'] !== view.mount) return [];
     return (awaitedWrites[kind]?.safeParse(state).data?.paths ?? [])
       .filter(({ path }) => paths.some((each) => each === path))
-      .map(({ before }) => ({ id: lease.name.slice(journalName('').length), record, requestId, before }));
+      .map(({ before }) => ({ id: lease.name.slice(journalName('').length), record, before }));
   });
 }

@@ -1,6 +1,12 @@
 /** Decides which old versions of a rotated secret can be deleted. A version is kept if anything may need it. */
 
-import { formatObjectName, KeyName, type ObjectName, type VaultPath } from '../../core/names/names.ts';
+import {
+  formatObjectName,
+  KeyName,
+  keysOverlap,
+  type ObjectName,
+  type VaultPath,
+} from '../../core/names/names.ts';
 import type { SecretRead, SyncedSecret } from '../../core/ports/secret-sync.ts';
 import {
   type KeyPath,
@@ -187,15 +193,10 @@ function readsOfPath({ reads }: SyncedSecret, path: VaultPath): readonly SecretR
 }
 
 function mayUseKey({ template }: SyncedSecret, { how, property }: SecretRead, key: KeyPath): boolean {
-  if (property !== undefined) return overlaps(property, key.join('.'));
+  if (property !== undefined) return keysOverlap(property, key.join('.'));
   if (how !== 'extract' || template?.settled !== true) return true;
   // External Secrets converts unusual characters, so the template may use such a key under another name.
   return key.some((name) => template.takes.includes(name) || !KeyName.safeParse(name).success);
-}
-
-/** Whether two dotted names are the same key, or one is nested in the other. */
-function overlaps(one: string, other: string): boolean {
-  return one === other || one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
 }
 
 /** Whether the ExternalSecret's Secret may still contain values that exist only in this version. */
@@ -207,7 +208,7 @@ function mayHoldVersion(
   const isSame = (each: ObjectName): boolean => formatObjectName(each) === formatObjectName(secret);
   if (verified.some(isSame)) return false;
   const readsRotatedKey = reads.some(
-    ({ property }) => property === undefined || rotated.some((key) => overlaps(property, key)),
+    ({ property }) => property === undefined || rotated.some((key) => keysOverlap(property, key)),
   );
   // Threat: the override is newer than the Secret or a pod, which still has the leaked value.
   const by = overriding.find(isSame)?.by;

@@ -1,7 +1,7 @@
 /** Tests the current values once a day, and the replaced ones that are waiting to be revoked. */
 
 import { type Call, withDeadline } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card } from '../../core/cards/card.ts';
@@ -276,14 +276,11 @@ export class DailyLoginTest {
   }
 
   /** One path's error doesn't stop the others. */
-  async #try<T>(call: Call, work: () => Promise<T> | undefined): Promise<T | undefined> {
-    try {
-      return await work();
-    } catch (error) {
-      if (!isRecoverable(error, call)) throw error;
+  #try<T>(call: Call, work: () => Promise<T> | undefined): Promise<T | undefined> {
+    return attempt<T | undefined>(call, work).recover((error) => {
       this.#options.log.warn({ code: error.code, reason: error.problem }, 'daily login test incomplete');
       return undefined;
-    }
+    });
   }
 }
 

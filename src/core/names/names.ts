@@ -1,7 +1,7 @@
 /** Defines the validated identifiers that the bot accepts from outside. */
 
 import { z } from 'zod';
-import { trimEndSlashes, trimSlashes } from '../text.ts';
+import { compareNames, trimEndSlashes, trimSlashes } from '../text.ts';
 
 /**
  * The person or agent who made a request. The interface that received the request has already verified them as a full
@@ -172,6 +172,15 @@ export function manifestName({ namespace, name }: ObjectName): PlainObjectName {
 /** Formats a name the way users type it: `media/jellyfin`. */
 export function formatObjectName(object: ObjectName): string {
   return `${object.namespace}/${object.name}`;
+}
+
+export function byName(a: ObjectName, b: ObjectName): number {
+  return compareNames(a.namespace, b.namespace) || compareNames(a.name, b.name);
+}
+
+/** Whether two dotted names are the same key, or one is nested in the other. */
+export function keysOverlap(one: string, other: string): boolean {
+  return one === other || one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
 }
 
 /** The namespace of a name that `formatObjectName` has formatted, such as `media` of `media/jellyfin`. */

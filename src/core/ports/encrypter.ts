@@ -36,8 +36,6 @@ export interface SopsRules {
 export interface EncryptionRule {
   /** Describes the rule for messages, for example `creation_rules[1] of .sops.yaml (path_regex ^kubernetes/)`. */
   readonly name: string;
-  /** The rule as written in the file. */
-  readonly text: string;
   /** At least one, in the file's order. Any one recipient can decrypt the file. */
   readonly recipients: readonly string[];
   readonly selection: Selection;

@@ -24,8 +24,6 @@ export interface GitHost {
   readonly repository: RepositoryName;
   /** The branch that the cluster is deployed from, and that pull requests target. */
   readonly base: BranchName;
-  /** Identifies this repository in the names of locks and journals. */
-  readonly identity: string;
 
   /** The repository's settings and the bot's permissions in it. Cached for a minute. */
   info(call: Call): Promise<RepositoryInfo>;
@@ -132,7 +130,6 @@ export interface RepositoryInfo {
   /** The branch that `HEAD` points to, if the host reports it. */
   readonly defaultBranch?: string | undefined;
   readonly archived: boolean;
-  readonly isPrivate: boolean;
   /**
    * True if the host's `mergedBy` can't be trusted, which is the case for Gitea with `autodetect_manual_merge`. If
    * someone merges a pull request by pushing to the base branch, Gitea then reports the pushed commit's author as

@@ -57,7 +57,6 @@ export interface VaultStore {
   readonly kind: 'SecretStore' | 'ClusterSecretStore';
   readonly namespace?: Namespace;
   readonly name: string;
-  readonly isReady: boolean;
   readonly server: string;
   /** The OpenBao or Vault Enterprise namespace; empty if there is none. */
   readonly vaultNamespace: string;

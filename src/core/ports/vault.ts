@@ -331,7 +331,6 @@ export interface Replica extends TlsMismatch {
   readonly version?: string;
   /** Whether the server is Vault or OpenBao. Absent until the bot has identified the server. */
   readonly product?: VaultProduct;
-  readonly clusterName?: string;
   /** Changes when Vault is initialised again. A sealed node doesn't report it. */
   readonly clusterId?: string;
   /**

@@ -13,6 +13,7 @@ import {
 } from '../../core/names/locate.ts';
 import {
   type Actor,
+  byName,
   formatObjectName,
   type KeyName,
   lowerCase,
@@ -197,16 +198,6 @@ export function pathsOf(secret: SyncedSecret): readonly VaultPath[] {
     if (read.how !== 'find' && !paths.includes(read.path)) paths.push(read.path);
   }
   return paths;
-}
-
-function byName(a: SyncedSecret, b: SyncedSecret): number {
-  return compare(a.namespace, b.namespace) || compare(a.name, b.name);
-}
-
-/** Compares by code units. Names are ASCII, and localeCompare is many times slower for thousands of them. */
-function compare(a: string, b: string): number {
-  if (a === b) return 0;
-  return a < b ? -1 : 1;
 }
 
 /**

@@ -219,12 +219,6 @@ export class RecordStore {
     return this.isRestored(lease) ? restored : notSigned;
   }
 
-  /** Returns the names of Leases whose signatures are missing or invalid. */
-  async findUnsigned(call: Call): Promise<readonly string[]> {
-    const all = await this.listRecords(call);
-    return all.filter((lease) => !this.isSigned(lease)).map(({ name }) => name);
-  }
-
   /**
    * Re-signs records that were signed with an older key, so that the old key can be removed. Journals are skipped,
    * because every save signs them and they are deleted soon after they end.

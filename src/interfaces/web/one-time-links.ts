@@ -6,7 +6,7 @@
  * accepts only one of two concurrent updates to the Lease.
  */
 
-import { createHash, timingSafeEqual } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import type { Clock } from '../../core/clock.ts';
@@ -15,7 +15,7 @@ import { KeyName, StoredActor } from '../../core/names/names.ts';
 import { ViewName } from '../../core/ports/fleet.ts';
 import { ConfirmedFindings } from '../../engine/gate.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../../engine/records/records.ts';
-import { isFromTerminal } from '../../engine/records/signature.ts';
+import { isEqualInConstantTime, isFromTerminal } from '../../engine/records/signature.ts';
 import { viewFormats } from '../../engine/view-formats.ts';
 import type { ValueRequest, ValueRequests } from '../../keys/values/request.ts';
 
@@ -92,7 +92,7 @@ export function createRequestStore(options: RequestStoreOptions): RequestStore {
     const id = requestId(hash);
     if (!(await names.has(`${valueRequests.name}-${id}`, call))) return undefined;
     const stored = await requests.get(call, id);
-    if (stored?.record === undefined || !sameHash(stored.record.hash, hash)) return undefined;
+    if (stored?.record === undefined || !isEqualInConstantTime(stored.record.hash, hash)) return undefined;
     return { ...stored, record: stored.record };
   }
 
@@ -171,11 +171,6 @@ function hashToken(token: string): string {
 
 function requestId(hash: string): string {
   return hash.slice(0, 32);
-}
-
-function sameHash(a: string, b: string): boolean {
-  const [left, right] = [Buffer.from(a), Buffer.from(b)];
-  return left.length === right.length && timingSafeEqual(left, right);
 }
 
 /** Used and expired links are kept this long, so that the page can explain why they no longer work. */

@@ -87,7 +87,6 @@ function store(server: string, mount: string, paths: number): VaultStore {
   return {
     kind: 'ClusterSecretStore',
     name: mount,
-    isReady: true,
     server,
     vaultNamespace: '',
     mount,

@@ -79,7 +79,9 @@ describe.each([
     await until('it is reported', () => other.log.some(({ operation }) => operation === name));
     await other.operations.close();
     expect(isDone(harness)).toBe(false);
-    expect(await recordsIn(harness.leases).findUnsigned(call)).toEqual([name]);
+    const records = recordsIn(harness.leases);
+    const unsigned = (await records.listRecords(call)).filter((lease) => !records.isSigned(lease));
+    expect(unsigned.map((lease) => lease.name)).toEqual([name]);
   });
 });
 

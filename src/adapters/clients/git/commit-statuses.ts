@@ -3,6 +3,7 @@
 import type { Call } from '../../../core/async/call.ts';
 import { CommitId } from '../../../core/names/names.ts';
 import type { GitHost, NewStatus } from '../../../core/ports/git-host.ts';
+import { truncate } from '../../../core/text.ts';
 import type { Dialect } from './dialect.ts';
 import { listPages } from './pagination.ts';
 import type { HostClient, Request } from './request.ts';
@@ -32,7 +33,7 @@ export function createStatuses(
   };
   return {
     async setStatus(commit, requested, call) {
-      const status = { ...requested, description: truncateDescription(requested.description) };
+      const status = { ...requested, description: truncate(requested.description, maxDescriptionLength) };
       const current = await newest(commit, status.context, call);
       const author = current?.creator?.login ?? 'ghost';
       if (current !== undefined && isSameStatus(current, status) && (await isBot(author, call))) return;
@@ -45,13 +46,6 @@ export function createStatuses(
 }
 
 const maxDescriptionLength = 140;
-
-function truncateDescription(text: string): string {
-  const characters = Array.from(text);
-  return characters.length > maxDescriptionLength
-    ? `${characters.slice(0, maxDescriptionLength - 1).join('')}…`
-    : text;
-}
 
 function isSameStatus(current: Status, { state, description, url }: NewStatus): boolean {
   const currentState = states[current.state ?? current.status ?? ''] ?? 'failure';

@@ -68,7 +68,7 @@ export function connectGit(options: GitOptions): GitAdapter {
   const { repository, version, clock, deadlineMs } = options;
   const access = { api: apiAddress(options), transport, repository, version, clock, deadlineMs };
   const connection = { github: connectGithub, gitea: connectGitea }[options.host](options, access);
-  const gitHost = createGitHost(connection.host, connection.dialect, { base, label, api: access.api });
+  const gitHost = createGitHost(connection.host, connection.dialect, { base, label });
   return {
     gitHost,
     inspector: (webhook) =>
@@ -84,7 +84,7 @@ type ApiAccess = Omit<HostClientOptions, 'headers' | 'credential'>;
  * Derives the API's URL from the configured address. On github.com and GHE.com, the API has its own hostname. On
  * GitHub Enterprise Server and Gitea, it is a path under the web URL.
  */
-function apiAddress({ host, address }: GitOptions): string {
+export function apiAddress({ host, address }: GitOptions): string {
   const plain = trimEndSlashes(address);
   if (host === 'gitea') return `${plain.replace(/\/api\/v1$/, '')}/api/v1`;
   const web = plain.replace(/\/api\/v3$/, '');

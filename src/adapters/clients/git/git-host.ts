@@ -16,16 +16,10 @@ export interface GitHostOptions {
   readonly base: BranchName;
   /** The label added to the bot's pull requests. */
   readonly label: string;
-  /** The API URL. It helps to identify the repository, because two hosts can have repositories with the same name. */
-  readonly api: string;
 }
 
 /** Implements the port with the logic that GitHub and Gitea share. The dialect supplies their differences. */
-export function createGitHost(
-  host: HostClient,
-  dialect: Dialect,
-  { base, label, api }: GitHostOptions,
-): GitHost {
+export function createGitHost(host: HostClient, dialect: Dialect, { base, label }: GitHostOptions): GitHost {
   const info = cacheRepositoryInfo(host, dialect, base);
   const bot = async (call: Call): Promise<string> => (await info(call)).bot;
   /**
@@ -42,7 +36,6 @@ export function createGitHost(
   return {
     repository: host.repository,
     base,
-    identity: `${api}/${host.repository}`.toLowerCase(),
     info: info,
     lacksRequiredSignature,
     tokenExpiry: async (call) => dialect.tokenExpiry?.(call),
@@ -103,7 +96,6 @@ async function readRepositoryInfo(
     base,
     defaultBranch: repository.default_branch,
     archived: repository.archived,
-    isPrivate: repository.private,
     isMergerGuessed: repository.autodetect_manual_merge === true,
     bot,
     may: {

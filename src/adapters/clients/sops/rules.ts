@@ -31,7 +31,6 @@ export function chooseRule(rules: SopsRules, path: string): EncryptionRule {
   };
   return {
     name: found.name,
-    text: found.text,
     recipients: readRecipients(found.rule, refuse),
     selection: readSelection(found.rule, refuse),
     macOnlyEncrypted: found.rule.mac_only_encrypted ?? false,

@@ -16,20 +16,25 @@ import { Transport, withTimeout } from '../http.ts';
 import type { Network } from '../pool.ts';
 import { getAccessEnd, getAccessTerms, getAccessTicket, listAccessLogins } from './access.ts';
 import { annotate, type LockingKv } from './annotate.ts';
-import { fetchAppliedIndex } from './applied-index.ts';
 import type { OwnToken, VaultAuth } from './auth.ts';
 import { createBotClient, type RequestAsBot } from './bot-client.ts';
 import { ServerCertificates } from './certificates.ts';
 import { readDynamicRole, readStaticRole } from './database-roles.ts';
 import { createVaultDoctorCheck, type VaultDoctorOptions } from './doctor/doctor.ts';
-import { checkForwarding } from './forwarding.ts';
 import { HealthCheck } from './health-check.ts';
 import { mountMaxVersionsReader } from './mount-config.ts';
 import { fetchCapabilities, readOnlyRequests } from './own-token.ts';
 import { ProductDetector } from './product.ts';
 import { readRaft } from './raft.ts';
 import { getKeyNames, getMetadata, getVersionKeys, listNames } from './read.ts';
-import { fetchReplicas, type ReplicaAddress, replicaTimeoutMs, statusRequest } from './replicas.ts';
+import {
+  checkForwarding,
+  fetchAppliedIndex,
+  fetchReplicas,
+  type ReplicaAddress,
+  replicaTimeoutMs,
+  statusRequest,
+} from './replicas.ts';
 import { openClient, type VaultConnection } from './request.ts';
 import { explainingSeals } from './sealed-nodes.ts';
 import { ServingCheck } from './serving-check.ts';

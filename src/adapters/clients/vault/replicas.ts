@@ -1,4 +1,4 @@
-/** Fetches the seal and leader status of each Vault node. */
+/** Asks each Vault node for its status. */
 
 import { z } from 'zod';
 import type { Clock } from '../../../core/clock.ts';
@@ -6,6 +6,7 @@ import type { Replica } from '../../../core/ports/vault.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
 import { type HttpResponse, NoResponse, type Request, type Transport, withTimeout } from '../http.ts';
 import { isFromVault } from './errors.ts';
+import type { VaultConnection } from './request.ts';
 import { Leader, SealStatus } from './schemas.ts';
 
 export interface ReplicaAddress {
@@ -57,11 +58,9 @@ async function fetchReplica(
   const seal = SealStatus.safeParse(sealResponse.body).data;
   if (sealResponse.status !== 200 || seal === undefined)
     return { ...replica, state: 'unreachable', ...failureOfResponse(sealResponse) };
-  const { version, cluster_name: clusterName } = seal;
   return {
     ...replica,
-    version,
-    clusterName,
+    version: seal.version,
     clusterId: seal.cluster_id,
     unsealKey: seal.sealed && (seal.migration || seal.removed_from_cluster) ? undefined : unsealKeyOf(seal),
     ...replicaState(seal, leaderResponse),
@@ -123,4 +122,49 @@ function failureOf(error: unknown): Pick<Replica, 'why' | 'certificate' | 'certi
   if (!(error instanceof NoResponse)) return { why: 'couldn’t be queried' };
   const { why, certificate, certificateNames, isRefused } = error;
   return { why, ...(certificate && { certificate, certificateNames }), ...(isRefused && { isRefused }) };
+}
+
+const Progress = z.object({ raft_applied_index: z.number().positive() });
+
+/** Reads how far a node has applied the Raft log, for `Replication.appliedIndex`. The request needs no token. */
+export async function fetchAppliedIndex(
+  address: string,
+  { transport, clock }: { readonly transport: Pick<Transport, 'send'>; readonly clock: Clock },
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  try {
+    const { body } = await withTimeout(clock, signal, replicaTimeoutMs, (limited) =>
+      transport.send(statusRequest(address, 'sys/leader', limited)),
+    );
+    return Progress.safeParse(body).data?.raft_applied_index;
+  } catch {
+    signal.throwIfAborted();
+    return undefined;
+  }
+}
+
+/** The status of `sys/health` on a standby whose heartbeats don't reach the active node. */
+const cutOffStatus = 474;
+
+const healthTimeoutMs = 1_000;
+
+/**
+ * Asks HashiCorp Vault's standbys whether they can forward requests to the active node, and sets `isCutOff` on each
+ * that answers. OpenBao doesn't report that. The request needs no token, and isn't audited.
+ */
+export async function checkForwarding(
+  replicas: readonly Replica[],
+  { transport, clock }: Pick<VaultConnection, 'transport' | 'clock'>,
+  caller: AbortSignal,
+): Promise<readonly Replica[]> {
+  if (!replicas.some(({ state }) => state === 'active')) return replicas;
+  return Promise.all(
+    replicas.map(async (replica) => {
+      if (replica.state !== 'standby' || replica.product !== 'hashicorp') return replica;
+      const response = await withTimeout(clock, caller, healthTimeoutMs, (signal) =>
+        transport.send(statusRequest(replica.address, 'sys/health', signal)),
+      ).catch(() => undefined);
+      return response === undefined ? replica : { ...replica, isCutOff: response.status === cutOffStatus };
+    }),
+  );
 }

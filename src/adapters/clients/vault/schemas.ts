@@ -79,7 +79,6 @@ export const SealStatus = z.object({
   n: z.int().nonnegative(),
   progress: z.int().nonnegative(),
   version: z.string().optional(),
-  cluster_name: z.string().optional(),
   cluster_id: z.string().min(1).max(128).optional().catch(undefined),
   type: z.string().max(64).catch(''),
   recovery_seal: z.boolean().catch(false),

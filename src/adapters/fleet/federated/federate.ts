@@ -5,8 +5,9 @@
 
 import type { ClusterName } from '../../../core/names/names.ts';
 import type { Cluster } from '../../../core/ports/cluster.ts';
+import type { ClusterPorts } from '../../../core/ports/cluster-ports.ts';
 import type { Deployer } from '../../../core/ports/deployer.ts';
-import { type ClusterPorts, Member, unqualify } from '../member.ts';
+import { Member, unqualify } from '../member.ts';
 import { askReachable, Members } from '../members.ts';
 import { federateCertificates } from './certificates.ts';
 import { federateDatabases } from './databases.ts';

@@ -2,7 +2,7 @@
 
 import { DailyLoginTest, type DailyTestOptions } from '../../../changes/login-checks/daily.ts';
 import { type Call, within } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { exemptPermit, permitted } from '../../../core/permit.ts';
 import type { IssuerEntry, WorkerTaskName } from '../../../core/ports/issuers.ts';
@@ -122,12 +122,9 @@ function reasonOf(result: EntryResult): WorkerFailure | undefined {
   return result.code === 'worker' ? result.reason : undefined;
 }
 
-async function orError(call: Call, test: () => Promise<EntryResult>): Promise<EntryResult> {
-  try {
-    return await test();
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    const { code, problem, next } = error;
-    return code === 'vault-missing' ? { code: 'no-path' } : { code: 'error', problem, next };
-  }
+function orError(call: Call, test: () => Promise<EntryResult>): Promise<EntryResult> {
+  return attempt(call, test).recover(
+    ({ code, problem, next }): EntryResult =>
+      code === 'vault-missing' ? { code: 'no-path' } : { code: 'error', problem, next },
+  );
 }

@@ -1,6 +1,6 @@
 /** Plans the write of a new KV version, or refuses it. */
 
-import { isKnownError } from '../../../core/errors.ts';
+import { fallBackOn } from '../../../core/errors.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
 import { hasOnePassword } from '../../../core/ports/issuers.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
@@ -320,14 +320,11 @@ export async function readPath(
   path: VaultPath,
   mayBeDeleted = false,
 ): Promise<{ readonly metadata: PathMetadata; readonly tree: KeyTree }> {
-  try {
-    const readTree = mayBeDeleted ? existingKeys : readKeyTree;
-    const [metadata, tree] = await Promise.all([vault.metadata(path, call), readTree(vault, path, call)]);
-    return { metadata, tree };
-  } catch (error) {
-    if (!isKnownError(error, 'vault-missing')) throw error;
-    return { metadata: noMetadata, tree: new Map() };
-  }
+  const readTree = mayBeDeleted ? existingKeys : readKeyTree;
+  const [metadata, tree] = await Promise.all([vault.metadata(path, call), readTree(vault, path, call)]).catch(
+    fallBackOn(['vault-missing'], [noMetadata, new Map()]),
+  );
+  return { metadata, tree };
 }
 
 const noMetadata: PathMetadata = {

@@ -1,5 +1,7 @@
 /** Escapes user input before it is shown on the Git host. */
 
+import { truncate } from '../../../core/text.ts';
+
 const entities: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
 
 /**
@@ -24,11 +26,6 @@ export function defuse(text: string, maxLength = 300): string {
     .replace(/\b(GH)-(?=\d)/gi, '$1-\u200b')
     .replace(/:\/\//g, ':\u200b//')
     .replace(/\bwww\./gi, (prefix) => `${prefix.slice(0, 3)}\u200b.`);
-}
-
-function truncate(text: string, maxLength: number): string {
-  const characters = Array.from(text);
-  return characters.length > maxLength ? `${characters.slice(0, maxLength - 1).join('')}…` : text;
 }
 
 /** Replaces line breaks, control characters and invisible characters with a space. */

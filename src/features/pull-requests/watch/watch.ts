@@ -56,9 +56,6 @@ export class ProposalWatch {
     return [loop];
   }
 
-  /** Does nothing, because records are saved as they change. */
-  async flush(): Promise<void> {}
-
   problems(): readonly string[] {
     return this.#problem === undefined ? [] : [this.#problem];
   }

@@ -130,7 +130,6 @@ export function runClusterContract(title: string, open: (contents: Contents) => 
         {
           owner: { kind: 'Deployment', name: 'once' },
           restartMark: 'op-2',
-          isReady: true,
           containers: [{ restartCount: 0, references: [{ secret: 'key', readAt: 'container-start' }] }],
         },
       ]);

@@ -78,7 +78,6 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
     test('describes the repository and the bot account', async () => {
       expect(await forge.info(call)).toMatchObject({
         archived: false,
-        isPrivate: true,
         bot: getForge().botLogin,
         base: forge.base,
       });

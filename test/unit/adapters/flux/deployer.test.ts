@@ -118,7 +118,6 @@ describe('Flux', () => {
           targetNamespace: 'media',
           components: [],
           variables: { WORD: 'hello' },
-          prunes: true,
           suspended: true,
           dependsOn: [name('security/store')],
         },

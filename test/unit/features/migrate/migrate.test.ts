@@ -560,7 +560,8 @@ describe('after a restore from a backup', () => {
     expect((await cluster.run(acceptAll)).code).toBe(exitCodes.done);
     expect(await cluster.freezes()).toEqual(freezes);
     expect([...cluster.leases.stored.keys()].toSorted()).toEqual(migratedNames);
-    expect(await cluster.store.findUnsigned(call)).toEqual([]);
+    const records = await cluster.store.listRecords(call);
+    expect(records.filter((lease) => !cluster.store.isSigned(lease))).toEqual([]);
   });
 
   test('so are records of the previous release, if this one ran before the backup', async () => {

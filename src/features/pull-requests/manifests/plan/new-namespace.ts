@@ -1,6 +1,6 @@
 /** Finds out whether a namespace that is missing in the cluster will exist when a new object is applied. */
 
-import { isKnownError } from '../../../../core/errors.ts';
+import { fallBackOn } from '../../../../core/errors.ts';
 import {
   configuredPath,
   type ManifestSettings,
@@ -18,11 +18,9 @@ export async function isNamespaceCreated(
   const { category, target } = object;
   const path = configuredPath(settings, category, target);
   if (await createsNamespace(snapshot.repository, path, target.namespace)) return true;
-  try {
-    const { covering } = (await choosePlacement(settings, snapshot, object)).survey;
-    return covering?.createsNamespace === true && covering.defaultNamespace === target.namespace;
-  } catch (error) {
-    if (!isKnownError(error, 'manifest-refused')) throw error;
-    return false;
-  }
+  const placement = await choosePlacement(settings, snapshot, object).catch(
+    fallBackOn(['manifest-refused'], undefined),
+  );
+  const covering = placement?.survey.covering;
+  return covering?.createsNamespace === true && covering.defaultNamespace === target.namespace;
 }

@@ -6,6 +6,7 @@ import {
   startHttpStandIn,
 } from '../../../../../playground/http-stand-in.ts';
 import {
+  apiAddress,
   connectGit,
   type GitAdapter,
   type GitOptions,
@@ -298,9 +299,8 @@ test.each([
   ['https://api.acme.ghe.com/', 'https://api.acme.ghe.com'],
   ['https://acme.ghe.com/api/v3', 'https://api.acme.ghe.com'],
   ['https://acme.ghe.com.example.org', 'https://acme.ghe.com.example.org/api/v3'],
-])('the API of %s is at %s', async (address, api) => {
-  const { gitHost } = await world(() => ref, { address });
-  expect(gitHost.identity).toBe(`${api}/owner/cluster`);
+])('the API of %s is at %s', (address, api) => {
+  expect(apiAddress({ host: 'github', address })).toBe(api);
 });
 
 test.each([

@@ -10,7 +10,6 @@ export function makeRule(
 ): EncryptionRule {
   return {
     name: 'creation_rules[0] of .sops.yaml (for every path)',
-    text: '',
     recipients,
     selection: defaultSelection,
     macOnlyEncrypted: false,

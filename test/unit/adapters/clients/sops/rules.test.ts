@@ -42,13 +42,11 @@ stores:
 `);
     expect(rule).toEqual({
       name: 'creation_rules[1] in .sops.yaml (path_regex “kubernetes/.*\\.sops\\.ya?ml”)',
-      text: expect.stringContaining('encrypted_regex: ^(data|stringData)$') as unknown,
       recipients: [alice],
       selection: { by: 'encrypted_regex', pattern: '^(data|stringData)$' },
       macOnlyEncrypted: true,
       indent: 2,
     });
-    expect(rule.text).not.toContain(bob);
   });
 
   test('matches anywhere in the path, relative to the directory of the rules file', () => {

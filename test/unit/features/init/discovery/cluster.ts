@@ -80,7 +80,6 @@ const store = {
   vaultNamespace: '',
   mount: 'kv',
   version: 'v2',
-  isReady: true,
   reads: [],
 } as const;
 

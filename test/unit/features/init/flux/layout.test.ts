@@ -43,7 +43,7 @@ function fluxOf(paths: readonly string[], decrypts = true): FluxStatus {
     inventory: [],
     components: [],
     ready,
-    ...(decrypts && { decryption: { provider: 'sops', secret: 'sops-age' } }),
+    ...(decrypts && { decryption: { provider: 'sops' } }),
   }));
   return {
     state: 'installed',

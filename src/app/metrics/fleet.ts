@@ -1,6 +1,5 @@
 /** Defines the metrics that have a series for each cluster, Vault or kind of problem. */
 
-import { Gauge, type Registry } from 'prom-client';
 import { vaultFaultCauses } from '../../core/ports/vault-health.ts';
 import type { Readings } from '../../features/tasks.ts';
 import type { ObservedReplica } from '../../workflows/health/seal-state.ts';
@@ -14,7 +13,7 @@ export interface FleetState {
 /** A series is omitted while its value is unknown. */
 type Series = readonly [labels: Record<string, string>, value: number | boolean | undefined];
 
-interface LabelledGauge {
+export interface LabelledGauge {
   readonly name: string;
   readonly help: string;
   readonly labelNames: readonly string[];
@@ -31,7 +30,7 @@ const linkProblems = [
   'certificate-expiring',
 ] as const;
 
-const labelledGauges: readonly LabelledGauge[] = [
+export const fleetGauges: readonly LabelledGauge[] = [
   {
     name: 'chatelaine_vault_failing',
     help: '1 if the Vault has an active node, but fails requests or the login of the bot for this cause. Leader only.',
@@ -81,20 +80,6 @@ const labelledGauges: readonly LabelledGauge[] = [
       ),
   },
 ];
-
-/** Registers the gauges, and returns the function that updates them before a scrape. */
-export function registerFleetGauges(registry: Registry): (state: FleetState) => void {
-  const gauges = labelledGauges.map(({ read, ...rest }) => ({
-    read,
-    gauge: new Gauge({ ...rest, registers: [registry] }),
-  }));
-  return (state) => {
-    for (const { gauge, read } of gauges) {
-      gauge.reset();
-      for (const [labels, value] of read(state)) if (value !== undefined) gauge.set(labels, Number(value));
-    }
-  };
-}
 
 /**
  * Returns whether each reachable Vault node is sealed. A single node is labelled `vault` instead of its name: if the

@@ -11,7 +11,7 @@ import { errorCodes } from '../../core/errors.ts';
 import type { EndedOperation, Operation } from '../../engine/operation.ts';
 import type { Command } from '../../interfaces/dispatcher/command.ts';
 import type { EndedCommand } from '../../interfaces/dispatcher/dispatcher.ts';
-import { type FleetState, registerFleetGauges, sealsOf } from './fleet.ts';
+import { type FleetState, fleetGauges, type LabelledGauge, sealsOf } from './fleet.ts';
 
 /** The state of this bot pod at the time of a scrape. */
 export interface ReplicaState extends FleetState {
@@ -29,14 +29,27 @@ export interface Metrics {
   read(state: ReplicaState): Promise<string>;
 }
 
-interface GaugeOfState {
-  readonly name: string;
-  readonly help: string;
+interface SingleGauge extends Pick<LabelledGauge, 'name' | 'help'> {
   /** Returns undefined if this bot pod doesn't know the value. The metric is then omitted. */
   readonly read: (state: ReplicaState) => number | undefined;
 }
 
-const gaugesOfState: readonly GaugeOfState[] = [
+const labelledGauges: readonly LabelledGauge[] = [
+  {
+    name: 'chatelaine_vault_replica_sealed',
+    help: '1 if the Vault node is sealed. The replica label identifies the node. Absent if the node does not respond. Leader only.',
+    labelNames: ['replica'],
+    read: ({ readings }) => sealsOf(readings.replicas).map(([replica, isSealed]) => [{ replica }, isSealed]),
+  },
+  {
+    name: 'chatelaine_todo_items',
+    help: 'Number of open items on the to-do list, by kind. Updated together with chatelaine_secrets_overdue. Leader only.',
+    labelNames: ['kind'],
+    read: ({ readings }) => [...(readings.work ?? [])].map(([kind, items]) => [{ kind }, items]),
+  },
+];
+
+const singleGauges: readonly SingleGauge[] = [
   {
     name: 'chatelaine_ready',
     help: '1 if this pod is ready, which means that it has synced its Kubernetes caches and is connected to Slack. If 0, check the pod log.',
@@ -155,23 +168,10 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
     buckets: [0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600],
     registers,
   });
-  const sealed = new Gauge({
-    name: 'chatelaine_vault_replica_sealed',
-    help: '1 if the Vault node is sealed. The replica label identifies the node. Absent if the node does not respond. Leader only.',
-    labelNames: ['replica'],
-    registers,
-  });
-  const work = new Gauge({
-    name: 'chatelaine_todo_items',
-    help: 'Number of open items on the to-do list, by kind. Updated together with chatelaine_secrets_overdue. Leader only.',
-    labelNames: ['kind'],
-    registers,
-  });
-  const gauges = gaugesOfState.map(({ name, help, read }) => ({
-    gauge: new Gauge({ name, help, registers }),
+  const gauges = [...labelledGauges, ...singleGauges, ...fleetGauges].map(({ read, ...rest }) => ({
+    gauge: new Gauge({ ...rest, registers }),
     read,
   }));
-  const updateFleetGauges = registerFleetGauges(registry);
   for (const outcome of outcomes) {
     for (const { name: command } of commands) ended.commands.inc({ command, outcome }, 0);
     for (const { kind } of kinds) ended.operations.inc({ kind, outcome }, 0);
@@ -200,16 +200,13 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
     },
     read(state) {
       for (const { gauge, read } of gauges) {
-        const value = read(state);
-        if (value === undefined) gauge.remove();
-        else gauge.set(value);
+        const found = read(state);
+        const series = typeof found === 'object' ? found : [[{}, found] as const];
+        // Resetting a gauge without labels would set it to 0.
+        if (typeof found === 'object') gauge.reset();
+        else gauge.remove();
+        for (const [labels, value] of series) if (value !== undefined) gauge.set(labels, Number(value));
       }
-      work.reset();
-      for (const [kind, items] of state.readings.work ?? []) work.set({ kind }, items);
-      sealed.reset();
-      for (const [replica, isSealed] of sealsOf(state.readings.replicas))
-        sealed.set({ replica }, Number(isSealed));
-      updateFleetGauges(state);
       return registry.metrics();
     },
   };

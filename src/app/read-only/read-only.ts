@@ -4,7 +4,7 @@ import type { Network } from '../../adapters/clients/pool.ts';
 import { absentVault } from '../../adapters/clients/vault/absent.ts';
 import type { OwnToken } from '../../adapters/clients/vault/auth.ts';
 import { connectVault, type VaultOptions } from '../../adapters/clients/vault/connect.ts';
-import { openSurveyor, type Surveyor } from '../../adapters/cluster/survey.ts';
+import { openSurveyor } from '../../adapters/cluster/survey.ts';
 import { ownTopology } from '../../adapters/topology/topology.ts';
 import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import type { OperationSurface } from '../../core/ports/surface.ts';
@@ -21,7 +21,7 @@ import { findKubeconfig } from '../connect/own-kubeconfig.ts';
 import { readOwnAddress, readOwnSetting, readOwnToken } from '../connect/vault-cli.ts';
 import { findInstallation } from '../features.ts';
 import { isForOwnLogin } from '../own-login/supported.ts';
-import { type Assumptions, withAssumptions } from './answers.ts';
+import { withAssumptions } from './answers.ts';
 import { discover, needsReads, type OwnVault } from './discover.ts';
 import { prepareNetwork } from './network.ts';
 
@@ -63,19 +63,11 @@ export async function openReadOnlyMode(
   };
 }
 
-interface OpenedAccess extends Pick<StartOptions, 'loaded'> {
-  readonly own: OwnAccess;
-  readonly surveyor: Surveyor;
-  readonly network: Network;
-  readonly token: string | undefined;
-  readonly assumed: Assumptions;
-}
-
 /** The connection to the cluster closes with the runner that gets `own`. Throws config-invalid and cluster errors. */
 export async function openOwnAccess(
   options: ReadOnlyOptions,
   { mayWrite, storeAddress }: Pick<OwnAccess, 'mayWrite'> & Pick<OwnVault, 'storeAddress'> = {},
-): Promise<OpenedAccess> {
+) {
   const { env, cluster, command, signal } = options;
   const address = readAddress(env);
   const writes = mayWrite !== undefined;

@@ -5,7 +5,7 @@ import { isFromVault } from '../../adapters/clients/vault/errors.ts';
 import { getMetadata, getVersionKeys } from '../../adapters/clients/vault/read.ts';
 import { checkFingerprint } from '../../changes/entry/fingerprint.ts';
 import type { WriteLine } from '../../changes/entry/line.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { fallBackOn } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names/names.ts';
 import type { KeyPath, SecretMetadata } from '../../core/ports/vault.ts';
 import { connectTo, kvOf, type LoggedIn } from '../../worker/vault-session.ts';
@@ -90,15 +90,8 @@ export async function openOwnVault(entry: Entry, line: WriteLine): Promise<OwnVa
   };
 }
 
-async function orUnread<Found>(
-  reading: Promise<Found>,
-  ifMissing: NoInfer<Found>,
-): Promise<Found | undefined> {
-  try {
-    return await reading;
-  } catch (error) {
-    if (isKnownError(error, 'vault-missing', 'vault-deleted')) return ifMissing;
-    if (isKnownError(error, 'vault-denied')) return undefined;
-    throw error;
-  }
+function orUnread<Found>(reading: Promise<Found>, ifMissing: NoInfer<Found>): Promise<Found | undefined> {
+  return reading
+    .catch(fallBackOn(['vault-missing', 'vault-deleted'], ifMissing))
+    .catch(fallBackOn(['vault-denied'], undefined));
 }

@@ -116,10 +116,9 @@ export function platformValues({ apiServerPort, assignsUserIds }: ClusterSurvey)
 
 /** A published chart already specifies its image, so only a chart from Git needs this value. */
 function imageValue({ image }: Chart): object {
-  const colon = image?.lastIndexOf(':') ?? -1;
-  return image === undefined
-    ? {}
-    : { image: { repository: image.slice(0, colon), tag: image.slice(colon + 1) } };
+  if (image === undefined) return {};
+  const colon = image.lastIndexOf(':');
+  return { image: { repository: image.slice(0, colon), tag: image.slice(colon + 1) } };
 }
 
 /**

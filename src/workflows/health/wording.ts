@@ -75,23 +75,17 @@ function describeReplicaChange(
   previousState: ReplicaState | undefined,
 ): readonly [one: string, several: string] | undefined {
   const isBack = previousState === 'unreachable';
-  switch (conditionOf(replica)) {
-    case 'removed':
-      return removedWords;
-    case 'unreachable':
-      return ['can’t be reached', 'can’t be reached'];
-    case 'uninitialised':
-      return ['is not initialised', 'are not initialised'];
-    case 'sealed':
-      return isBack
-        ? ['is reachable again, but sealed', 'are reachable again, but sealed']
-        : ['is now sealed', 'are now sealed'];
-    default:
-      if (previousState === 'sealed') return ['was unsealed', 'were unsealed'];
-      if (isBack) return ['is reachable again', 'are reachable again'];
-      // Only the new leader is reported, not the old one.
-      return replica.state === 'active' ? ['is now the leader', 'are now leaders'] : undefined;
-  }
+  const condition = conditionOf(replica);
+  if (condition === 'sealed')
+    return isBack
+      ? ['is reachable again, but sealed', 'are reachable again, but sealed']
+      : ['is now sealed', 'are now sealed'];
+  const problem = problemWords.get(condition);
+  if (problem !== undefined) return problem;
+  if (previousState === 'sealed') return ['was unsealed', 'were unsealed'];
+  if (isBack) return ['is reachable again', 'are reachable again'];
+  // Only the new leader is reported, not the old one.
+  return replica.state === 'active' ? ['is now the leader', 'are now leaders'] : undefined;
 }
 
 interface ReplicaStates {
@@ -101,12 +95,12 @@ interface ReplicaStates {
   >[];
 }
 
-const problemWords: readonly (readonly [Condition, string, string])[] = [
-  ['removed', ...removedWords],
-  ['sealed', 'is sealed', 'are sealed'],
-  ['uninitialised', 'is not initialised', 'are not initialised'],
-  ['unreachable', 'can’t be reached', 'can’t be reached'],
-];
+const problemWords = new Map<Condition, readonly [one: string, several: string]>([
+  ['removed', removedWords],
+  ['sealed', ['is sealed', 'are sealed']],
+  ['uninitialised', ['is not initialised', 'are not initialised']],
+  ['unreachable', ['can’t be reached', 'can’t be reached']],
+]);
 
 /**
  * Returns text like `vault-0 and vault-1 are sealed, vault-2 can’t be reached`, or nothing if all nodes work.
@@ -114,7 +108,7 @@ const problemWords: readonly (readonly [Condition, string, string])[] = [
 export function describeProblem({ replicas }: ReplicaStates): string {
   const cutOff = replicas.filter(({ isCutOff }) => isCutOff).map(({ name }) => name);
   return [
-    ...problemWords.map(([state, ...words]) => ({ names: namesInState(replicas, state), words })),
+    ...[...problemWords].map(([state, words]) => ({ names: namesInState(replicas, state), words })),
     { names: cutOff, words: cutOffWords },
   ]
     .filter(({ names }) => names.length > 0)

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { formatObjectName } from '../../../core/names/names.ts';
 import type { SyncFailure } from '../../../core/ports/secret-sync.ts';
-import { count, listInProse } from '../../../core/text.ts';
+import { compareNames, count, listInProse } from '../../../core/text.ts';
 import { storedAs } from '../../../engine/records/stored-names.ts';
 import {
   addRateLimitedEntry,
@@ -242,11 +242,7 @@ function membersOf(failures: readonly SyncFailure[], at: number): readonly Membe
       name: formatObjectName(failure),
       since: isoTime(Date.parse(failure.since ?? isoTime(at))),
     }))
-    .toSorted((a, b) => (a.since === b.since ? compare(a.name, b.name) : compare(a.since, b.since)));
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : 1;
+    .toSorted((a, b) => compareNames(a.since, b.since) || compareNames(a.name, b.name));
 }
 
 function describeCause(

@@ -32,18 +32,12 @@ export interface MonitoredVault extends VaultSources {
   readonly mounts: readonly (ChangeSource & DataMount)[];
 }
 
-interface SealMonitors {
-  readonly monitor: Monitor<SealState, Observation>;
-  readonly observer: VaultObserver;
-  readonly restarts: ReturnType<typeof monitorRestarts>;
-}
-
 export function monitorSeals(
   options: SharedMonitorOptions,
   vault: MonitoredVault,
   data: DataWatch,
   symptoms: () => readonly string[],
-): SealMonitors {
+) {
   const { mention, cluster } = vault;
   const observer = new VaultObserver(vault);
   const restarts = monitorRestarts(options, vault, observer);

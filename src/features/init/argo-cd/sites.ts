@@ -277,17 +277,13 @@ function planGenerated(
   }
   const path = join(unit.path, unit.tool === 'helm' ? 'templates' : '', 'application.yaml');
   const siblings = [{ namespace: set.namespace, project, isAutomated }];
-  const {
-    changes,
-    values,
-    blockers = [],
-  } = planApplication(search, release, { path, name: `${releaseName}-bot`, siblings });
+  const own = planApplication(search, release, { path, name: `${releaseName}-bot`, siblings });
   return {
-    changes: [...changes, ...buildFiles(search, unit, basename(path))],
-    values,
+    changes: [...own.changes, ...buildFiles(search, unit, basename(path))],
+    values: own.values,
     deploySteps,
     blockers: [
-      ...blockers,
+      ...(own.blockers ?? []),
       ...projectBlockers(projects, project, { namespace: set.namespace, installsChart: false }),
     ],
   };

@@ -62,7 +62,7 @@ export function mayDefine(text: string, kinds: readonly string[]): boolean {
 /** Returns the objects of one kind in the whole repository. */
 export function objectsOfKind(files: Files, kind: string): readonly BuiltObject[] {
   return [...files]
-    .flatMap(([path, text]) => parseIfDefining({ path, text }, [kind]))
+    .flatMap(([path, text]) => objectsInFile({ path, text }, [kind]))
     .filter((each) => each.kind === kind);
 }
 
@@ -70,11 +70,7 @@ export const appWorkloadKinds = ['HelmRelease', 'Deployment', 'StatefulSet', 'Da
 
 const parsedKinds = [...appWorkloadKinds, 'Namespace', 'Kustomization', 'Application'];
 
-export function objectsInFile(file: TextFile): readonly BuiltObject[] {
-  return parseIfDefining(file, parsedKinds);
-}
-
-function parseIfDefining({ path, text }: TextFile, kinds: readonly string[]): readonly BuiltObject[] {
+export function objectsInFile({ path, text }: TextFile, kinds = parsedKinds): readonly BuiltObject[] {
   if (!mayDefine(text, kinds)) return [];
   return objectsIn(asRendered({ path, text })).map((object) => ({ ...object, path }));
 }

@@ -63,7 +63,7 @@ export function findReleases(files: Files): readonly Installation[] {
   const mentioning = [...files]
     .filter(([path, text]) => path === helmValuesPath || sources.some((name) => text.includes(name)))
     .map(([path, text]) => ({ path, text }));
-  const objects = mentioning.flatMap(objectsInFile);
+  const objects = mentioning.flatMap((file) => objectsInFile(file));
   return [
     ...objects
       .filter(

@@ -90,7 +90,7 @@ export function answerFor(facts: KnownFacts): KeyAnswer {
     isLikelyOwn: facts.isNew === true && how === 'ask' && isNamedLikeOwnSecret(names, identity, otherKeys),
     isGuess: isGuess(facts, appearance),
     pattern: requiredPatternOf(facts),
-    format: formatOf(isFormatCorrected ? {} : facts, requiredFormat),
+    format: formatOf(isFormatCorrected ? undefined : facts.recipe, requiredFormat),
     requiredFormat,
     isFormatCorrected,
     isKeptByClients: appearance.kind === 'served' && names.some((name) => /api.?key$/i.test(name)),
@@ -127,10 +127,7 @@ function hasUnfitRecipe(facts: KnownFacts, needed: RequiredFormat | undefined): 
   return !isDecoded && derivedNames.length === 0 && !fitsFormat(recipe, needed);
 }
 
-function formatOf(
-  { recipe }: Pick<KnownFacts, 'recipe'>,
-  needed: RequiredFormat | undefined,
-): Recipe | undefined {
+function formatOf(recipe: KnownFacts['recipe'], needed: RequiredFormat | undefined): Recipe | undefined {
   if (recipe !== undefined) return recipe === 'unreadable' ? undefined : recipe;
   return needed && createRecipe({ kind: needed.kind, length: needed.length });
 }

@@ -214,21 +214,12 @@ function room(custom: CustomMetadata): number {
   return Math.min(maxMetadataKeys, roomForList(custom, changesKey) - reservedMetadataKeys);
 }
 
-function formatChange({
-  action,
-  keys,
-  restores,
-  isAfterLeak,
-  isEnteredAgain,
-  skipsRestart,
-  requestedBy,
-  writtenBy,
-  reason,
-}: Omit<VersionChange, 'outcome' | 'keyCount'>): string {
+function formatChange(change: Omit<VersionChange, 'outcome' | 'keyCount'>): string {
+  const { action, keys, restores, requestedBy, writtenBy, reason } = change;
   const fields = new URLSearchParams({ action, keyCount: String(keys.length) });
   if (restores !== undefined) fields.set('restores', String(restores));
-  for (const [name, isSet] of Object.entries({ isAfterLeak, isEnteredAgain, skipsRestart }))
-    if (isSet === true) fields.set(name, '1');
+  for (const flag of ['isAfterLeak', 'isEnteredAgain', 'skipsRestart'] as const)
+    if (change[flag] === true) fields.set(flag, '1');
   if (requestedBy !== undefined) fields.set('requestedBy', requestedBy.slice(0, 40));
   if (writtenBy !== undefined) fields.set('writtenBy', writtenBy.slice(0, 40));
   for (const key of keys) {

@@ -56,11 +56,8 @@ export function credentialRecordsPatch(
 }
 
 /** The credentials that were replaced, and may still work. */
-export function unrevokedCredentials(
-  { custom, currentVersion }: Versioned,
-  key?: KeyName,
-): readonly CredentialRecord[] {
-  return readCredentialRecords({ custom }, key).filter(
+export function unrevokedCredentials({ custom, currentVersion }: Versioned): readonly CredentialRecord[] {
+  return readCredentialRecords({ custom }).filter(
     ({ state, version }) => (state === 'valid' || state === 'unknown') && version < currentVersion,
   );
 }

@@ -50,7 +50,7 @@ export function dateOfKey(metadata: Dated, key: string): ValueDate | undefined {
 
 /** Like `dateOfKey`, for the value that the key has in an earlier version. */
 export function dateInVersion(metadata: Dated, key: string, version: number): ValueDate | undefined {
-  const replaced = readReplaced(metadata).find((each) => each.key === key && each.version > version);
+  const replaced = readReplaced(metadata.custom).find((each) => each.key === key && each.version > version);
   const entry = replaced?.entry ?? readEntries(metadata.custom, rotatedKey).get(key);
   const { last = '', by } = parseEntry(entry) ?? {};
   const at = Date.parse(last);
@@ -87,7 +87,7 @@ function lastOutsideWrite(metadata: Dated, after: number, upTo: number): string 
  * an upgrade must not make a policy due sooner.
  */
 export function dateOfPath(metadata: Dated, version = metadata.currentVersion): ValueDate | undefined {
-  const hasOldDates = readReplaced(metadata).some((each) => each.version === version);
+  const hasOldDates = readReplaced(metadata.custom).some((each) => each.version === version);
   const restores = hasOldDates ? readChanges(metadata).get(version)?.restores : undefined;
   const original = restores !== undefined && restores < version ? dateOfPath(metadata, restores) : undefined;
   return original ?? dateOfVersion(metadata, version);
@@ -150,7 +150,7 @@ function replacePatch(metadata: Dated, version: number, changed: ReadonlyMap<str
   const { custom, versions } = metadata;
   const entries = readEntries(custom, rotatedKey);
   // Only a version that Vault still has can be restored.
-  const kept = readReplaced(metadata).filter((each) => each.version > (versions[0]?.version ?? 0));
+  const kept = readReplaced(metadata.custom).filter((each) => each.version > (versions[0]?.version ?? 0));
   const isRepeat = readVersionRecords(metadata).some((each) => each.version === version);
   const added = [...(isRepeat ? [] : changed.keys())].flatMap((key) => {
     const entry = entries.get(key) ?? estimatedEntry(metadata, version - 1);
@@ -180,11 +180,7 @@ function replacedPatch(metadata: StoredEntries, all: readonly Replaced[]): Metad
   return patchFrom(first);
 }
 
-function readReplaced({ custom }: StoredEntries): readonly Replaced[] {
-  return decodeReplaced(custom);
-}
-
-const decodeReplaced = decodedOnce((custom): readonly Replaced[] =>
+const readReplaced = decodedOnce((custom): readonly Replaced[] =>
   readList(custom, replacedKey).flatMap((item) => {
     const [key, text = ''] = splitEntry(item);
     const [, version, entry] = /^v(\d{1,9})\|(.+)$/.exec(text) ?? [];

@@ -4,7 +4,7 @@
  */
 
 import type { MetadataPatch } from '../../core/ports/vault.ts';
-import type { StoredEntries } from './lists.ts';
+import { maxEntryBytes, type StoredEntries } from './lists.ts';
 
 /** Holds the newest version that existed when the leak was reported, such as `v7`, or its newest copy. */
 const leakedKey = 'chatelaine-leaked';
@@ -29,9 +29,6 @@ const movedKey = 'chatelaine-leaked-moved';
  * a report of the whole path has moved the mark.
  */
 const keysKey = 'chatelaine-leaked-keys';
-
-/** Vault's limit for one entry. A mark whose keys don't fit is about every key. */
-const maxEntryLength = 512;
 
 interface MarkedKeys {
   readonly allUpTo: number;
@@ -78,9 +75,10 @@ function addedKeysPatch(entries: StoredEntries, mark: number, keys: readonly str
   return markedKeysPatch(mark, { allUpTo, keys: [...new Set([...(earlier?.keys ?? []), ...keys])] });
 }
 
+/** A mark whose keys don't fit is about every key. */
 function markedKeysPatch(mark: number, { allUpTo, keys }: MarkedKeys): MetadataPatch {
   const text = `v${mark}:v${allUpTo}:${keys.join()}`;
-  return { [keysKey]: text.length > maxEntryLength ? null : text };
+  return { [keysKey]: text.length > maxEntryBytes ? null : text };
 }
 
 /** Undefined if the mark is about every key. */

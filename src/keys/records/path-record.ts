@@ -43,7 +43,7 @@ export function withAnswers(
 }
 
 /** Adds the leaks that were reported after the path was written again. Each key is added once, so that a person can close it. */
-export function withLeaksOf(record: LeakedPathRecord, later: LeakedPathRecord = record): LeakedPathRecord {
+export function withLeaksOf(record: LeakedPathRecord, later: LeakedPathRecord): LeakedPathRecord {
   return {
     ...record,
     keys: unique([...record.keys, ...later.keys.filter((key) => !unreplacedKeys(record).includes(key))]),

@@ -134,10 +134,7 @@ export function mayStillWork(facts: KeyFacts, value: KnownValue): boolean {
 }
 
 /** Whether the check's refusal of a value would show that it no longer works. */
-export function isTestable(
-  { hasCheck }: Pick<KeyFacts, 'hasCheck'>,
-  { readable, login }: Pick<KnownValue, 'readable' | 'login'>,
-): boolean {
+export function isTestable({ hasCheck }: KeyFacts, { readable, login }: KnownValue): boolean {
   return hasCheck && readable !== undefined && login !== 'unrecognised';
 }
 

@@ -38,23 +38,7 @@ export function readKeyEvidence(setup: PathSetup, metadata: Dated, key: KeyName)
   const known = stored ?? earlierWrites(metadata, firstVersionOf, key);
   if (check === undefined)
     return { check, isVendor: false, firstVersionOf, evidence: known, test: undefined };
-  return withLastTest(metadata, {
-    check,
-    isVendor: isAtVendor(setup, metadata, check),
-    firstVersionOf,
-    evidence: known,
-  });
-}
-
-function withLastTest(
-  metadata: Dated,
-  {
-    check,
-    isVendor,
-    firstVersionOf,
-    evidence: known,
-  }: Omit<KeyEvidence, 'test'> & { readonly check: LoginCheck },
-): KeyEvidence {
+  const isVendor = isAtVendor(setup, metadata, check);
   const { test, refusals, isFromEarlierRelease } = readLoginTest(metadata, check) ?? {};
   const evidence =
     test && isFromEarlierRelease

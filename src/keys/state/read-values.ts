@@ -80,11 +80,7 @@ function needsNoFollowUp({ replacedIn, leaked, revoked, awaitsRevocation: isAwai
   return replacedIn !== undefined && (leaked ?? revoked) === undefined && !isAwaited;
 }
 
-function isLeakDismissed(
-  metadata: Dated,
-  key: KeyName,
-  value: Pick<KnownValue, 'first' | 'leaked'>,
-): boolean {
+function isLeakDismissed(metadata: Dated, key: KeyName, value: Value): boolean {
   const occurrence = occurrenceOf(value, value.leaked);
   return value.leaked !== undefined && findDismissal(metadata, 'leaked', { key, occurrence }) !== undefined;
 }

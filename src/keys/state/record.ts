@@ -53,15 +53,10 @@ export function writeEvidencePatch(setup: PathSetup, stored: SecretMetadata, wri
     ...keysWithEvidence(metadata),
     ...keys.filter((key) => mayBeIgnored.includes(key)),
   ];
-  const changes = [...new Set(followed)].map(
-    (key): MetadataChange =>
-      (newest) =>
-        evidencePatch(
-          newest,
-          key,
-          evidenceAfter(write, readKeyEvidence(setup, metadata, key), metadata, key),
-        ),
-  );
+  const changes = [...new Set(followed)].map((key) => (newest: SecretMetadata) => {
+    const known = readKeyEvidence(setup, metadata, key);
+    return evidencePatch(newest, key, evidenceAfter(write, known, metadata, key));
+  });
   // A rotation or restore records an overwritten access key before its write.
   const orphans = write.isEntered
     ? keys.map((key) =>
@@ -151,14 +146,11 @@ export function confirmation(
   version: number,
   keys: readonly KeyName[],
 ): MetadataChange {
-  const changes = keys.map(
-    (key): MetadataChange =>
-      (metadata) => {
-        const { check, evidence } = readKeyEvidence(setupOf(ports, path), metadata, key);
-        const rest = evidence.filter((each) => each.version >= version || each.login === 'accepted');
-        return check === undefined ? evidencePatch(metadata, key, confirmed(rest, version)) : {};
-      },
-  );
+  const changes = keys.map((key) => (metadata: SecretMetadata) => {
+    const { check, evidence } = readKeyEvidence(setupOf(ports, path), metadata, key);
+    const rest = evidence.filter((each) => each.version >= version || each.login === 'accepted');
+    return check === undefined ? evidencePatch(metadata, key, confirmed(rest, version)) : {};
+  });
   return (metadata) => combineChanges(metadata, changes);
 }
 

@@ -4,7 +4,7 @@ import { readMetadataIfAny } from '../../../src/changes/holders/read-path.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { fallBackOn } from '../../../src/core/errors.ts';
 import { closeByPerson } from '../../../src/core/evidence.ts';
-import { type KeyName, namespaceOf, type VaultPath } from '../../../src/core/names/names.ts';
+import { type KeyName, namespaceOf } from '../../../src/core/names/names.ts';
 import type { PlanStep } from '../../../src/core/plan.ts';
 import { otherVaultName, shownVaultName } from '../../../src/core/ports/fleet.ts';
 import { credentialsPath } from '../../../src/core/ports/vault.ts';
@@ -30,6 +30,7 @@ import {
   isSameLeakedObject,
   type LeakedObject,
   LeakedObjects,
+  type LeakedPathRecord,
 } from '../../../src/keys/records/leaked-objects.ts';
 import { leakedPathsOf, type OrphanedPath } from '../../../src/keys/records/leaked-paths.ts';
 import { findLeftoverReport } from '../../../src/keys/records/path-record.ts';
@@ -143,11 +144,7 @@ function isAmong(keys: LeakScope['keys'], name: string | undefined): boolean {
 
 async function findInPath(
   mount: RequestContext & Pick<CommandContext, 'records'>,
-  {
-    path,
-    target,
-    touched,
-  }: { readonly path: VaultPath; readonly target: string } & Pick<ReportedLeak, 'touched'>,
+  { path, target, touched }: Pick<LeakedPathRecord, 'path' | 'target'> & Pick<ReportedLeak, 'touched'>,
   keys: LeakScope['keys'],
   { memory, orphaned }: { readonly memory: MountMemory; readonly orphaned: readonly OrphanedPath[] },
 ): Promise<readonly ReportedLeak[]> {

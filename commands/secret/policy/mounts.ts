@@ -10,7 +10,7 @@ import type { Card, CommandReply } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
 import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { formatPlainName, isOutsideRequest } from '../../../src/core/names/locate.ts';
-import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
+import type { VaultPath } from '../../../src/core/names/names.ts';
 import { type PlanStep, planSettings } from '../../../src/core/plan.ts';
 import type { Workload } from '../../../src/core/ports/workloads.ts';
 import { nameOrCount, plural } from '../../../src/core/text.ts';
@@ -21,6 +21,7 @@ import { mountAnswersPatch } from '../../../src/keys/metadata/mount-answers.ts';
 import { previewHistory } from '../../../src/keys/metadata/update.ts';
 import { managedKeysAt } from '../../../src/keys/selection/issuer-entries.ts';
 import { type AnswerTarget, findAnsweredPath } from './answered-path.ts';
+import type { ScheduledKeys } from './obstacles.ts';
 
 export interface RereadsRequest extends AnswerTarget {
   readonly rereads: boolean;
@@ -124,11 +125,7 @@ function chooseWorkloads(
 /** Returns a step for each workload that a scheduled rotation of these keys would leave running on an assumption. */
 export async function assumedMountSteps(
   context: CommandContext,
-  {
-    target,
-    path,
-    keys,
-  }: { readonly target: string; readonly path: VaultPath; readonly keys: readonly KeyName[] },
+  { target, path, keys }: ScheduledKeys,
 ): Promise<readonly PlanStep[]> {
   // A rotation at an issuer restarts every workload.
   const generated = keys.filter((key) => !managedKeysAt(context, path).includes(key));

@@ -17,13 +17,15 @@ export interface Obstacle {
   readonly error: RefusalError;
 }
 
-type Scheduled =
-  | PlannedRole
-  | { readonly target: string; readonly path: VaultPath; readonly keys: readonly KeyName[] };
+export interface ScheduledKeys {
+  readonly target: string;
+  readonly path: VaultPath;
+  readonly keys: readonly KeyName[];
+}
 
 export async function findObstacles(
   context: CommandContext,
-  scheduled: Scheduled,
+  scheduled: PlannedRole | ScheduledKeys,
 ): Promise<readonly Obstacle[]> {
   const items: readonly ItemRotation[] = isRoleItem(scheduled)
     ? [{ target: scheduled.target, role: scheduled.role, state: 'waiting' }]

@@ -1,7 +1,7 @@
 /** Lists the leaked values that only a person can declare replaced, because the bot can't see them change. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isRecoverable } from '../../core/async/interruption.ts';
+import { attempt } from '../../core/async/interruption.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Text } from '../../core/cards/card.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
@@ -31,10 +31,9 @@ export async function readObjectWork(
   isWanted: (leak: LeakedObject | LeakedPathRecord) => boolean,
   call: Call,
 ): Promise<ObjectWork> {
-  const { leaks, paths, problem } = await new LeakedObjects(records).list(call).catch((error: unknown) => {
-    if (!isRecoverable(error, call)) throw error;
-    return { leaks: [], paths: [], problem: error.problem };
-  });
+  const { leaks, paths, problem } = await attempt(call, () => new LeakedObjects(records).list(call)).recover(
+    (error) => ({ leaks: [], paths: [], problem: error.problem }),
+  );
   return {
     items: leaks.filter((leak) => leak.kind !== 'static-role' && isWanted(leak)).map(itemOfObject),
     paths: paths.filter(isWanted),

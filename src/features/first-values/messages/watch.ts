@@ -5,7 +5,7 @@ import { LRUCache } from 'lru-cache';
 import { findLosses } from '../../../changes/lost/find.ts';
 import { type Call, within } from '../../../core/async/call.ts';
 import { fallBackTo } from '../../../core/async/interruption.ts';
-import { isKnownError } from '../../../core/errors.ts';
+import { fallBackOn } from '../../../core/errors.ts';
 import type { WorkSurvey } from '../../../core/evidence.ts';
 import { locateName, noFocus } from '../../../core/names/locate.ts';
 import { type Actor, formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
@@ -218,11 +218,9 @@ export class OfferWatch {
     if (known !== undefined && clock.monotonic() - known.at < refreshMs) return known.offer;
     if (budget.left === 0) return undefined;
     budget.left -= 1;
-    const offer = await this.#lookUp(app, call).catch((error: unknown) => {
-      if (isKnownError(error, 'not-rotatable', 'bad-argument', 'vault-deleted', 'vault-denied'))
-        return 'refused' as const;
-      throw error;
-    });
+    const offer = await this.#lookUp(app, call).catch(
+      fallBackOn(['not-rotatable', 'bad-argument', 'vault-deleted', 'vault-denied'], 'refused'),
+    );
     this.#offers.set(key, { at: clock.monotonic(), offer });
     return offer;
   }

@@ -31,9 +31,7 @@ export interface FoundSign {
   readonly sources: readonly ObjectName[];
 }
 
-type Ports = Pick<View, 'workloads' | 'secretSync'>;
-
-type Context = Ports & { readonly call: Call };
+type Context = Pick<View, 'workloads' | 'secretSync'> & { readonly call: Call };
 
 type AddedKeys = readonly { readonly path: VaultPath; readonly keys: readonly KeyName[] }[];
 
@@ -117,7 +115,7 @@ const unlisted: FoundSign = { sign: 'pods-unlisted', sources: [] };
 
 /** The Secrets that a workload's pods have started with, and that neither their replacements nor Vault will have. */
 function findDroppedSecrets(
-  { workloads, secretSync }: Ports,
+  { workloads, secretSync }: Context,
   { kind, namespace, name }: WorkloadName,
   pods: readonly Pod[],
 ): readonly ResourceName[] {

@@ -141,15 +141,12 @@ function lineFor(missing: MissingKey, source: Source, length: number | undefined
     recipe: recipe && clearRecipe(answer, 'command', recipe),
     isChosen: source !== usual || length !== undefined || undefined,
   };
+  const isFormatChosen = source !== 'generate' || length !== undefined;
   return {
     ...line,
-    ...(recipe ? formatChoiceOf(source, length) : { pattern: answer.pattern }),
+    ...(recipe ? isFormatChosen && { isFormatChosen } : { pattern: answer.pattern }),
     location: locationFor(line, answer),
   };
-}
-
-function formatChoiceOf(source: Source, length: number | undefined): Pick<OfferedKey, 'isFormatChosen'> {
-  return source === 'generate' && length === undefined ? {} : { isFormatChosen: true };
 }
 
 /** Scripts get the opposite, as in release 0.6.0. */

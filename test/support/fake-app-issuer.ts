@@ -20,10 +20,6 @@ class FakeAppIssuer implements Issuers {
   readonly faults: (readonly ['nothing' | 'stored' | 'set' | 'reverted', WorkerFailure])[] = [];
   logins!: FakeLogins;
 
-  async policyStatus() {
-    return { state: 'enforced' } as const;
-  }
-
   async start({ id, action }: IssuerRequest): Promise<void> {
     if (action !== 'replace') throw new Error(`unexpected action: ${action}`);
     if (!this.jobs.has(id)) this.jobs.set(id, this.#run());

@@ -170,7 +170,7 @@ export class FakeGitHost implements GitHost {
       base: this.base,
       archived: false,
       bot,
-      may: { write: 'yes', propose: 'yes', setStatus: 'yes', administer: 'no' },
+      isAdmin: 'no',
     } as const;
   }
 

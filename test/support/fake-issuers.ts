@@ -51,10 +51,6 @@ export class FakeIssuers implements Issuers {
     this.on[action] = () => failed(reason);
   }
 
-  async policyStatus() {
-    return { state: 'enforced' } as const;
-  }
-
   async start(request: IssuerRequest): Promise<void> {
     if (this.#jobs.has(request.id)) return;
     this.actions.push(request.action);

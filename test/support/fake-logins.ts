@@ -38,10 +38,6 @@ export class FakeLogins implements LoginChecks {
   readonly jobs = new Map<string, LoginOutcome>();
   vault!: FakeVault;
 
-  async policyStatus() {
-    return { state: 'enforced' } as const;
-  }
-
   async start(request: LoginRequest): Promise<void> {
     const id = JSON.stringify(request);
     if (!this.jobs.has(id)) this.jobs.set(id, { state: 'done', results: this.run(request) });

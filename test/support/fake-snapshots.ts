@@ -1,6 +1,5 @@
 /** An in-memory fake of the Snapshots port. */
 
-import type { PolicyStatus } from '../../src/core/ports/admission.ts';
 import type {
   SnapshotOutcome,
   SnapshotStatus,
@@ -16,7 +15,6 @@ export class FakeSnapshots implements Snapshots {
     cronJob: { schedule: '17 */6 * * *', suspended: false, createdAt: '2026-01-01T00:00:00Z' },
     runs: [],
   };
-  guarded: PolicyStatus = { state: 'enforced' };
   outcome: SnapshotOutcome = { state: 'good', endedAt: '2026-11-24T02:00:00Z' };
   /** If set, `start` throws this error instead of creating a Job. */
   refusal: Error | undefined;
@@ -24,10 +22,6 @@ export class FakeSnapshots implements Snapshots {
   async status(): Promise<SnapshotStatus> {
     if (this.sight instanceof Error) throw this.sight;
     return this.sight;
-  }
-
-  async policyStatus() {
-    return this.guarded;
   }
 
   async start(mark: string): Promise<SnapshotTicket> {

@@ -22,10 +22,6 @@ export class FakeWorker implements Worker {
     this.#vault = vault;
   }
 
-  async policyStatus() {
-    return { state: 'enforced' } as const;
-  }
-
   async startRestore(request: RestoreRequest): Promise<void> {
     if (!this.jobs.has(request.id))
       this.jobs.set(

@@ -353,7 +353,6 @@ export function shownText(card: Card): string {
 function workerThrough(fake: FakeWorker, through: Through): WorkerWithIssuers {
   const worker = through('worker', fake);
   return {
-    policyStatus: () => worker.policyStatus(),
     startRestore: (request) => worker.startRestore(request),
     awaitRestore: (request) => worker.awaitRestore(request),
     issuers: fake.issuers && through('issuers', fake.issuers),

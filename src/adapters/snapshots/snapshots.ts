@@ -14,7 +14,6 @@ export function createSnapshots(context: JobContext): Snapshots {
   const admission = new JobPolicyCheck(context);
   return {
     cronJob: context.cronJob,
-    policyStatus: (call) => admission.check(call),
     async status(call) {
       const cronJob = await findCronJob(context, call);
       return cronJob === undefined

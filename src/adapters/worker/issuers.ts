@@ -38,7 +38,6 @@ export function createIssuers(worker: JobContext, target: WorkerTarget): Issuers
   };
   return {
     entries,
-    policyStatus: (entry, call) => taskOf(entry).admission.check(call),
     start(request, call) {
       const activity = `starting the worker for ${target.vault.mount}/${request.entry.path}`;
       return taskOf(request.entry).start(jobOf(target, request), activity, call);

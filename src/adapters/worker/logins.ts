@@ -35,7 +35,6 @@ export function createLoginChecks(worker: JobContext, target: WorkerTarget): Log
   const task = new WorkerTask(checksJobContext(worker), checksHint);
   return {
     checks,
-    policyStatus: (call) => task.admission.check(call),
     start: (request, call) => task.start(jobOf(target, request), 'starting the worker to test logins', call),
     async awaitOutcome(request, call) {
       const end = await task.awaitReport(jobOf(target, request), call);

@@ -19,7 +19,6 @@ export function createWorker(context: JobContext, target: WorkerTarget): WorkerW
     logins: createLoginChecks(context, target),
     ambiguousPaths: target.ambiguousPaths,
     selfTest: (name, id, call) => taskNamed(context, name).selfTest(id, call),
-    policyStatus: (call) => task.admission.check(call),
     startRestore: (request, call) =>
       task.start(jobOf(request), `starting the worker to undo the change to ${mount}/${request.path}`, call),
     async awaitRestore(request, call) {

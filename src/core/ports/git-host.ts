@@ -138,13 +138,8 @@ export interface RepositoryInfo {
   readonly isMergerGuessed?: boolean;
   /** The bot's account name on the host. */
   readonly bot: string;
-  /** The token's permissions in this repository. The bot should not have `administer`. */
-  readonly may: {
-    readonly write: Tristate;
-    readonly propose: Tristate;
-    readonly setStatus: Tristate;
-    readonly administer: Tristate;
-  };
+  /** Whether the token has admin access to this repository, which it shouldn't have. */
+  readonly isAdmin: Tristate;
 }
 
 export interface FolderEntry {

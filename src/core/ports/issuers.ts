@@ -4,7 +4,6 @@ import type { Call } from '../async/call.ts';
 import type { KeyName, VaultPath } from '../names/names.ts';
 import type { PermittedCall } from '../permit.ts';
 import type { AppType } from '../presets/changes.ts';
-import type { PolicyStatus } from './admission.ts';
 import type { LoginChecks } from './login-checks.ts';
 import type { Worker, WorkerFailure } from './worker.ts';
 
@@ -44,9 +43,6 @@ export interface AmbiguousPath {
 /** The issuers' entries in one KV mount. */
 export interface Issuers {
   readonly entries: readonly IssuerEntry[];
-
-  /** Like `Worker.policyStatus`, for the Job of the entry's issuer. */
-  policyStatus(entry: IssuerEntry, call: Call): Promise<PolicyStatus>;
 
   /** Creates the Job. Counts as a write, is safe to repeat, and throws like `Worker.startRestore`. */
   start(request: IssuerRequest, call: PermittedCall): Promise<void>;

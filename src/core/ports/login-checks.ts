@@ -4,15 +4,11 @@ import { z } from 'zod';
 import type { Call } from '../async/call.ts';
 import type { KeyName, VaultPath } from '../names/names.ts';
 import { LoginDoubt } from '../reasons/login-checks.ts';
-import type { PolicyStatus } from './admission.ts';
 import type { WorkerFailure } from './worker.ts';
 
 /** The checks in one KV mount. A key has at most one. */
 export interface LoginChecks {
   readonly checks: readonly LoginCheck[];
-
-  /** Like `Worker.policyStatus`, for the Job that all checks share. */
-  policyStatus(call: Call): Promise<PolicyStatus>;
 
   /**
    * Creates the Job. An equal request finds the same Job, so repeating it never repeats a login. Throws like

@@ -2,7 +2,6 @@
 
 import type { Call } from '../async/call.ts';
 import type { ObjectName } from '../names/names.ts';
-import type { PolicyStatus } from './admission.ts';
 
 /**
  * The CronJob that takes Raft snapshots under its own identity. The bot reads its status and may start one
@@ -13,12 +12,6 @@ export interface Snapshots {
 
   /** Safe to repeat. Throws kubernetes-denied, kubernetes-unreachable. */
   status(call: Call): Promise<SnapshotStatus>;
-
-  /**
-   * Whether the API server enforces the policy that limits the bot to creating copies of the CronJob's Job. Tested
-   * with a dry run; the result is cached briefly.
-   */
-  policyStatus(call: Call): Promise<PolicyStatus>;
 
   /**
    * Creates a copy of the CronJob's Job. `mark` is a string that identifies this request, so repeating the call with

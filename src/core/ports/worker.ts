@@ -4,16 +4,9 @@ import { z } from 'zod';
 import type { Call } from '../async/call.ts';
 import type { VaultPath } from '../names/names.ts';
 import type { PermittedCall } from '../permit.ts';
-import type { PolicyStatus } from './admission.ts';
 
 /** The worker for one KV mount. Views have none unless the worker is enabled. */
 export interface Worker {
-  /**
-   * Whether the API server enforces the policy that limits the bot to copies of the worker's Job. The state is
-   * `unknown` if the worker isn't installed. Tested with a dry run; the result is cached briefly.
-   */
-  policyStatus(call: Call): Promise<PolicyStatus>;
-
   /**
    * Creates the Job. This counts as a write. Safe to repeat: an equal request finds the same Job, and check-and-set
    * keeps a second Job from writing. Throws policy-not-enforced, kubernetes-missing (the worker isn't installed),

@@ -132,9 +132,9 @@ const reads: PortMethods = {
     'awaitRollout',
   ],
   databases: ['databasesIn', 'databaseUsers', 'passwordsSetAtStart', 'seenSecret', 'awaitPassword'],
-  snapshots: ['status', 'policyStatus', 'awaitEnd'],
-  worker: ['policyStatus', 'awaitRestore'],
-  logins: ['policyStatus', 'awaitOutcome'],
+  snapshots: ['status', 'awaitEnd'],
+  worker: ['awaitRestore'],
+  logins: ['awaitOutcome'],
   deployer: ['deployments', 'reviewedSources'],
   certificates: ['list', 'find', 'issuers', 'lastRequest', 'awaitRenewed'],
   gitHost: [
@@ -193,7 +193,7 @@ function restrictPorts(ports: Ports, allowed: PortMethods, pass: (call: Call) =>
     });
   const { vault, cluster, secretSync, workloads, databases, snapshots, deployer, certificates, gitHost } =
     ports;
-  const issuers = ports.worker?.issuers && restrict(ports.worker.issuers, ['policyStatus', 'awaitOutcome']);
+  const issuers = ports.worker?.issuers && restrict(ports.worker.issuers, ['awaitOutcome']);
   const logins = ports.worker?.logins && restrict(ports.worker.logins, allowed.logins);
   return {
     vault: restrict(vault, allowed.vault),

@@ -11,6 +11,7 @@ import type {
   Push,
   RepositoryInfo,
   Review,
+  Tristate,
 } from '../../../core/ports/git-host.ts';
 import type { PageSize } from './pagination.ts';
 import { HostClient, type Request } from './request.ts';
@@ -24,11 +25,8 @@ export interface Dialect {
   readonly host: RepositoryInfo['host'];
   /** Returns the login of the bot's account. */
   readonly bot: (call: Call) => Promise<string>;
-  /**
-   * Returns the token's permissions, if the host reports them. The account's role in the repository is read
-   * separately.
-   */
-  readonly permissions: (call: Call) => Promise<Partial<RepositoryInfo['may']>>;
+  /** Whether the token has admin access. Only set if the host reports a token's permissions. */
+  readonly isAdmin?: (call: Call) => Promise<Tristate>;
   /**
    * Explains a refusal that is caused by the kind of token, so that granting more permissions would not help. Returns
    * undefined if the cause is something else.

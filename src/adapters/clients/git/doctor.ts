@@ -151,16 +151,16 @@ async function inspectLabel(
 
 function checkAdministration(
   { approval }: GitDoctorOptions,
-  { may, bot }: RepositoryInfo,
+  { isAdmin, bot }: RepositoryInfo,
 ): readonly Finding[] {
-  if (may.administer === 'no') return [findings.ok('the bot is not a repository admin', bot)];
+  if (isAdmin === 'no') return [findings.ok('the bot is not a repository admin', bot)];
   // If no second approver is required, accept an admin account whose token isn't known to have admin access. A sole
   // admin may have just one account, which necessarily administers the repository.
-  if (may.administer !== 'yes' && approval === 'anybody')
+  if (isAdmin !== 'yes' && approval === 'anybody')
     return [findings.ok('the bot’s token has no admin access to the repository', bot)];
   const fix = 'Give the bot write access only. Admins can bypass branch protection.';
   const what = 'has admin access to the repository, which it doesn’t need';
-  return may.administer === 'yes'
+  return isAdmin === 'yes'
     ? [findings.error(`the bot’s token ${what}`, bot, fix)]
     : [findings.warning(`the bot’s account ${what}`, `${bot} is a repository admin`, fix)];
 }

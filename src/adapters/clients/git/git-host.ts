@@ -3,7 +3,7 @@
 import type { Call } from '../../../core/async/call.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { type BranchName, isSameLogin } from '../../../core/names/git.ts';
-import type { GitHost, RepositoryInfo, Tristate } from '../../../core/ports/git-host.ts';
+import type { GitHost, RepositoryInfo } from '../../../core/ports/git-host.ts';
 import { createStatuses } from './commit-statuses.ts';
 import { assertOwnBranch, isBranchBlocked, withSignatureAdvice } from './conflicts.ts';
 import type { Dialect } from './dialect.ts';
@@ -85,10 +85,8 @@ async function readRepositoryInfo(
   const request = { path: '', activity: 'reading the repository' };
   const repository = await host.read(Repository, request, call);
   const bot = await dialect.bot(call);
-  // The account's role can only rule a permission out. Even if the role has it, the token may not, so the result is
-  // then 'unknown'.
-  const role = (has: boolean | undefined): Tristate => (has === false ? 'no' : 'unknown');
-  const push = role(repository.permissions?.push);
+  // The account's role can only rule admin access out. Even if the role has it, the token may not.
+  const byRole = repository.permissions?.admin === false ? 'no' : 'unknown';
   return {
     host: dialect.host,
     repository: host.repository,
@@ -98,12 +96,6 @@ async function readRepositoryInfo(
     archived: repository.archived,
     isMergerGuessed: repository.autodetect_manual_merge === true,
     bot,
-    may: {
-      write: push,
-      propose: push,
-      setStatus: push,
-      administer: role(repository.permissions?.admin),
-      ...(await dialect.permissions(call)),
-    },
+    isAdmin: (await dialect.isAdmin?.(call)) ?? byRole,
   };
 }

@@ -9,7 +9,7 @@ export const Repository = z.object({
   private: z.boolean(),
   html_url: z.string(),
   autodetect_manual_merge: z.boolean().nullish(),
-  permissions: z.object({ admin: z.boolean().optional(), push: z.boolean().optional() }).optional(),
+  permissions: z.object({ admin: z.boolean().optional() }).optional(),
 });
 
 export const Sha = z.object({ sha: CommitId });

@@ -84,7 +84,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       const reader = getForge().connect('reader');
       // A host may not report a token's permissions, but it must never report a permission that the
       // token lacks.
-      expect(Object.values((await reader.gitHost.info(call)).may)).not.toContain('yes');
+      expect((await reader.gitHost.info(call)).isAdmin).not.toBe('yes');
       await reader.close();
     });
 

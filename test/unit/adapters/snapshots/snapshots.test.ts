@@ -94,32 +94,34 @@ describe('snapshots', () => {
 describe('the snapshot policy guard', () => {
   test('detects enforcement with a dry run, and caches the result', async () => {
     const { snapshots, received, standIn } = await open();
-    expect(await snapshots.policyStatus(call())).toEqual({ state: 'enforced' });
-    expect(await snapshots.policyStatus(call())).toEqual({ state: 'enforced' });
-    const tries = received.filter(({ method, url }) => method === 'POST' && url.includes('/jobs?'));
-    expect(tries.map(({ url }) => url)).toEqual([expect.stringContaining('dryRun=All')]);
-    expect(standIn.objects('Job')).toEqual([]);
+    const dryRuns = () =>
+      received.filter(({ method, url }) => method === 'POST' && url.includes('dryRun=All'));
+    await snapshots.start('0a1b2c3d', call());
+    expect(dryRuns()).toHaveLength(1);
+    await snapshots.start('1a1b2c3d', call());
+    expect(dryRuns()).toHaveLength(1);
+    expect(standIn.objects('Job')).toHaveLength(2);
   });
 
   test('detects that the policy is missing, and then no Job is created', async () => {
     const { snapshots, standIn } = await open();
     standIn.remove('ValidatingAdmissionPolicy', undefined, 'chatelaine-snapshot-job-only');
-    expect(await snapshots.policyStatus(call())).toMatchObject({ state: 'not-enforced' });
     expect(await codeOf(snapshots.start('0a1b2c3d', call()))).toBe('policy-not-enforced');
     expect(standIn.objects('Job')).toEqual([]);
   });
 
-  test('reports "unknown" if a response or the permission is missing', async () => {
+  test('starts no Job if a response or the permission is missing', async () => {
     const { snapshots, standIn } = await open();
     standIn.faults.down = true;
-    expect(await snapshots.policyStatus(call())).toMatchObject({ state: 'unknown' });
+    await expect(snapshots.start('0a1b2c3d', call())).rejects.toThrow();
     standIn.faults.down = false;
     standIn.faults.denied = true;
-    expect(await snapshots.policyStatus(call())).toMatchObject({
-      state: 'unknown',
-      why: expect.stringContaining(
+    await expect(snapshots.start('0a1b2c3d', call())).rejects.toMatchObject({
+      code: 'policy-not-enforced',
+      problem: expect.stringContaining(
         'doesn’t have permission to get cronjobs in the vault-snapshots namespace',
-      ) as string,
+      ),
     });
+    expect(standIn.objects('Job')).toEqual([]);
   });
 });

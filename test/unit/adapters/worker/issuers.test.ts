@@ -127,7 +127,6 @@ test('no Job starts behind a closed gate, or without its own admission policy', 
       undefined,
       `chatelaine-issuer-garage-job-only${suffix}`,
     );
-  expect(await gated?.policyStatus(key, call())).toMatchObject({ state: 'not-enforced' });
   expect(await codeOf(run(key, { action: 'issue' }, 1))).toBe('policy-not-enforced');
   expect(jobs()).toHaveLength(before);
 });

@@ -103,7 +103,6 @@ test('a killed pod isn’t replaced', async () => {
 test('a dry run can’t start a test', async () => {
   const { view, proof } = await open();
   const logins = readOnlyPorts(view).worker?.logins;
-  expect(await logins?.policyStatus(call())).toEqual({ state: 'enforced' });
   expect(await codeOf(logins?.start(proof, call()) ?? Promise.resolve())).toBe('internal');
 });
 

@@ -53,7 +53,6 @@ export function giteaDialect(host: HostClient): Dialect {
     host: 'gitea',
     bot: async (call) => (await host.read(Account, accountRequest, call)).login,
     // A token can't read its own scopes.
-    permissions: async () => ({}),
     tokenProblem: async () => undefined,
     pageSize,
     async head(branch, call) {

@@ -6,7 +6,6 @@ import type { Call } from '../../../../core/async/call.ts';
 import { untilAborted } from '../../../../core/async/promises.ts';
 import type { Clock } from '../../../../core/clock.ts';
 import { ChatelaineError } from '../../../../core/errors.ts';
-import type { RepositoryInfo, Tristate } from '../../../../core/ports/git-host.ts';
 import { abortReason } from '../../http.ts';
 import { gitHostError } from '../errors.ts';
 import { accountRequest, type Credential, type HostClient, type Request, tokenPattern } from '../request.ts';
@@ -58,7 +57,8 @@ export class InstallationToken implements Credential {
         const request = { ...accountRequest, path: '/app', permission: 'the app’s private key' };
         return `${(await this.#identity.asApp.read(App, request, call)).slug}[bot]`;
       },
-      permissions: async (call) => toPermissions((await this.#current(call)).permissions ?? {}),
+      isAdmin: async (call) =>
+        (await this.#current(call)).permissions?.['administration'] === 'write' ? 'yes' : 'no',
       // Any problem with an app is already reported when its token is requested.
       tokenProblem: async () => undefined,
     };
@@ -121,16 +121,6 @@ export const Token = z.object({
 });
 
 type Token = z.infer<typeof Token>;
-
-function toPermissions(permissions: Readonly<Record<string, string>>): RepositoryInfo['may'] {
-  const writes = (name: string): Tristate => (permissions[name] === 'write' ? 'yes' : 'no');
-  return {
-    write: writes('contents'),
-    propose: writes('pull_requests'),
-    setStatus: writes('statuses'),
-    administer: writes('administration'),
-  };
-}
 
 /** Authenticates as the app itself, using a ten-minute JWT signed with its private key. */
 export function appCredential({ appId, privateKey, clock }: AppKey): Credential {

@@ -23,7 +23,7 @@ import { createApprovalCheck } from './approvals.ts';
 import { readProtection, refusesBotCommits } from './protection.ts';
 
 /** Looks up the bot's GitHub account and permissions. Personal access tokens and GitHub Apps do this differently. */
-export type Identity = Pick<Dialect, 'bot' | 'permissions' | 'tokenProblem' | 'tokenExpiry'> & {
+export type Identity = Pick<Dialect, 'bot' | 'isAdmin' | 'tokenProblem' | 'tokenExpiry'> & {
   /** GitHub signs a commit that is made through the Git database API for an App, but not for a token. */
   readonly signsCommits: boolean;
 };

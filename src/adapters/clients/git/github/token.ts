@@ -16,22 +16,16 @@ import type { Identity } from './github.ts';
  */
 export function tokenIdentity(host: HostClient): Identity {
   const bot = async (call: Call): Promise<string> => (await host.read(Account, accountRequest, call)).login;
-  /** Returns the scopes of a classic token, or undefined for a fine-grained token. */
-  const scopes = async (call: Call): Promise<readonly string[] | undefined> =>
-    (await host.send(accountRequest, call)).header('x-oauth-scopes')?.split(/,\s*/);
   return {
     bot,
     signsCommits: false,
-    async permissions(call) {
-      const mayWrite = (await scopes(call))?.some((each) => each === 'repo' || each === 'public_repo');
-      return mayWrite === true ? { write: 'yes', propose: 'yes', setStatus: 'yes' } : {};
-    },
     async tokenExpiry(call) {
       const response = await host.send({ ...accountRequest, skipCache: true }, call);
       return parseTokenExpiry(response.header('github-authentication-token-expiration'), host.clock.now());
     },
     async tokenProblem(call) {
-      const classic = await scopes(call);
+      // Only a classic token has scopes.
+      const classic = (await host.send(accountRequest, call)).header('x-oauth-scopes')?.split(/,\s*/);
       if (classic?.includes('repo') === true) return undefined;
       if (classic !== undefined) {
         return tokenError(

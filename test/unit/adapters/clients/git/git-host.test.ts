@@ -215,7 +215,7 @@ describe('a GitHub app', () => {
     const gitHost = app();
     expect(await gitHost.info(call)).toMatchObject({
       bot: 'chatelaine[bot]',
-      may: { write: 'yes', propose: 'yes', setStatus: 'yes', administer: 'no' },
+      isAdmin: 'no',
     });
     await Promise.all([gitHost.head(base, call), gitHost.head(base, call)]);
     expect(tokensGiven()).toBe(1);

@@ -104,8 +104,7 @@ export function answersIn(
             isSetInDatabase: isSetInDatabase(key, databases),
             operatorProblem: findOperatorProblem(target, key, databases),
             databaseProblem: findDatabaseProblem({ target, key, isNew }, databases),
-            mayBeUnwatched: databases.atStart.mayBeUnwatched?.includes(key),
-            isChartPassword: databases.atStart.inLikelyChart?.includes(key),
+            ...doubtsAbout(key, databases),
           }),
     });
   });
@@ -121,6 +120,16 @@ export function answerForNewKey(target: string, key: KeyName): KeyAnswer {
 function confirmationOf(metadata: Dated, key: KeyName): KnownFacts['confirmed'] {
   if (isFullyConfirmed(metadata, key)) return 'any-value';
   return isConfirmedRotatable(metadata, key) ? 'no-data' : undefined;
+}
+
+function doubtsAbout(
+  key: KeyName,
+  { atStart }: TrustedUsage,
+): Pick<KnownFacts, 'mayBeUnwatched' | 'isChartPassword'> {
+  return {
+    mayBeUnwatched: atStart.mayBeUnwatched?.includes(key),
+    isChartPassword: atStart.inLikelyChart?.includes(key),
+  };
 }
 
 /** Refuses an operator's username, and a password that it would never set, which would block the restarts. */

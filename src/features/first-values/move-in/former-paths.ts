@@ -98,13 +98,14 @@ export async function findFormerPaths(
 /** Names the paths that a changed ExternalSecret may have meant, if the actor may see them. A `lack` must have no values at all. */
 export async function describeSimilarPaths(context: CommandContext, lack: Lack): Promise<readonly string[]> {
   const { mount } = context.vault;
-  const { found } = await findFormerPaths(
+  const { found, gaps } = await findFormerPaths(
     context,
     [lack],
     'change',
     (each) => each.secretHolds !== undefined,
   );
   const named = found.filter((each) => !each.isByKeys && maySeePath(context, each)).slice(0, maxNamed);
+  if (named.length === 0 && gaps.length > 0) context.addNote?.('former-paths-unchecked');
   if (named.length === 0) return [];
   const paths = named.map(({ path }) => `${mount}/${path}`).join(' or ');
   return [

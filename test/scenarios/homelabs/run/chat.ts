@@ -27,7 +27,8 @@ const fewAtOnce = pLimit(4);
 export async function readView(read: () => Promise<Message>, triesLeft = 3): Promise<Message> {
   const view = await fewAtOnce(read);
   const isCutShort =
-    view.text === noAnswer || /Couldn’t check|timed out|Not all workloads were checked/.test(view.text);
+    view.text === noAnswer ||
+    /Couldn’t check|check every other path|timed out|Not all workloads were checked/.test(view.text);
   return isCutShort && triesLeft > 1 ? readView(read, triesLeft - 1) : view;
 }
 

@@ -80,3 +80,11 @@ test('the status needs no listing of the mount', async () => {
   vault.fails.set('list', fault('vault-denied', 'permission denied'));
   expect(flat(await ask(`secret status ${app}`))).toContain(hint);
 });
+
+test('the status says so if its search for the right path was cut short', async () => {
+  const { ask, vault } = await openMistyped({ name: 'store/handbook', read: 'apps/handbook#SESSION_SECRET' });
+  const doubt = 'couldn’t check every other path';
+  expect(flat(await ask('secret status store/handbook'))).not.toContain(doubt);
+  vault.fails.set('list', fault('timeout', 'it timed out'));
+  expect(flat(await ask('secret status store/handbook'))).toContain(doubt);
+});

@@ -236,6 +236,13 @@ export const reasons: readonly Reason[] = [
     changes: /^writes\[\]: \(none\) → chatelaine-locations$/,
     entries: /unrecorded\/unknown: WIDGET=external$/,
   },
+  {
+    kind: 'only-adds',
+    why: 'The list and the to-do list name the workloads whose pods have an old value.',
+    until: '0.8.0',
+    history: /secret (?:todo|list)\b[^;]*$/,
+    changes: /^result\.outdatedWorkloads: \(none\) → /,
+  },
 ];
 
 function anyOf(...patterns: readonly RegExp[]): RegExp {

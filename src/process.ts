@@ -1,4 +1,4 @@
-/** What the commands share of the running process: its streams, its directories, its log and its signals. */
+/** The parts of the running process that the commands share: its streams, its directories, its log and its signals. */
 
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';

@@ -180,19 +180,8 @@ export function adviceOf(error: ChatelaineError): Message {
 
 /** Returns a copy of an error with some of its details replaced. */
 export function amendError(error: ChatelaineError, change: Partial<ErrorDetails>): ChatelaineError {
-  const { code, activity, problem, state, outcomeUnknown, status, candidates, argument, retryAt } = error;
-  const details = { code, activity, problem, state, outcomeUnknown, status, candidates, argument, retryAt };
-  return new ChatelaineError({
-    ...details,
-    namedPath: error.namedPath,
-    cluster: error.cluster,
-    links: error.links,
-    guide: error.guide,
-    setting: error.setting,
-    snippet: error.snippet,
-    next: adviceOf(error),
-    ...change,
-  });
+  const details: Omit<ErrorDetails, 'next'> = error;
+  return new ChatelaineError({ ...details, next: adviceOf(error), ...change });
 }
 
 /** Whether a caught value is a `ChatelaineError` and, if any codes are given, has one of them. */

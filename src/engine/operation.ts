@@ -118,9 +118,11 @@ export interface Operation<State extends z.ZodObject = z.ZodObject, Delivery = u
 export interface OperationWatch<State> {
   /** Returns 0 if there is nothing to watch. */
   durationMs(state: State): number;
+  /** Returns the facts that the result rests on. The requester is notified whenever they change. */
+  verdicts(state: State): readonly unknown[];
   /**
    * Returns a change to the state as soon as there is one, or undefined after `timeoutMs`. The engine then corrects the
-   * card, and notifies the requester. A timeout of 0 means one check.
+   * card. A timeout of 0 means one check.
    */
   findChange(context: WatchContext<State>, timeoutMs: number): Promise<Partial<NoInfer<State>> | undefined>;
 }

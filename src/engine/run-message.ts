@@ -4,7 +4,7 @@ import type { Call } from '../core/async/call.ts';
 import { waitUntil } from '../core/async/poll.ts';
 import { retryWhileUnavailable } from '../core/async/retry.ts';
 import { botCommand } from '../core/cards/bot-command.ts';
-import { type Card, plainText } from '../core/cards/card.ts';
+import type { Card } from '../core/cards/card.ts';
 import type { Clock } from '../core/clock.ts';
 import { describeUnknown, isTransient } from '../core/errors.ts';
 import type { Log, LogFields } from '../core/log.ts';
@@ -144,10 +144,10 @@ export class RunMessage {
    * Replaces the final card, and notifies the requester unless it only adds a remark to the card that was `shown`.
    * `earlier` counts the corrections before this one. Safe to repeat.
    */
-  async correct(earlier: number, shown: Card | undefined): Promise<void> {
+  async correct(earlier: number, shown?: Card, hasSameVerdicts = false): Promise<void> {
     const card = this.card();
     await this.showLast(card, this.#run.call, shown);
-    if (card.state === shown?.state && plainText(card.title) === plainText(shown.title)) return;
+    if (hasSameVerdicts && card.state === shown?.state) return;
     const name = earlier === 0 ? 'was corrected' : `was corrected, ${earlier + 1}`;
     await this.#reply(notificationOf(card, this.#journal.entry.actor), name);
   }

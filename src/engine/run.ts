@@ -364,10 +364,12 @@ class OperationRun {
     corrections: number,
   ): Promise<WatchOutcome<State>['code'] | 'handed-over'> {
     if (watch.hasChanged) {
-      await this.message.correct(corrections, undefined);
+      await this.message.correct(corrections);
       return 'changed';
     }
     const shown = this.message.card();
+    const verdicts = (): unknown => this.#operation.watch?.verdicts(this.#state);
+    const before = verdicts();
     const outcome = await this.#runWatch(watch.until);
     if (outcome.code !== 'changed') return outcome.code;
     this.#state = { ...this.#state, ...outcome.change };
@@ -383,7 +385,7 @@ class OperationRun {
       this.#call,
     );
     this.#options.log.warn(this.#fields(), 'result of an ended operation changed');
-    await this.message.correct(corrections, shown);
+    await this.message.correct(corrections, shown, isDeepStrictEqual(before, verdicts()));
     return 'changed';
   }
 

@@ -34,8 +34,7 @@ export const searchText = {
   },
   'read a shell command, which journals store as text': {
     'src/changes/entry/command.ts': 1,
-    'src/core/cards/shell-command.ts': 2,
-    'src/interfaces/terminal/own-context.ts': 1,
+    'src/core/cards/shell-command.ts': 1,
   },
   'only change how a text is shown': {
     'src/features/init/interview/prompt.ts': 1,
@@ -47,8 +46,7 @@ export const searchText = {
 /** How many times each file may inspect a card or a printed command, grouped by the reason. */
 export const inspectOutput = {
   'read a command, a note or a button that is stored as text, also by earlier releases': {
-    'src/app/own-login/copy.ts': 2,
-    'src/core/cards/shell-command.ts': 3,
+    'src/core/cards/shell-command.ts': 2,
     'src/features/migrate/convert-proposal.ts': 1,
     'src/interfaces/dispatcher/arguments/old-spellings.ts': 1,
     'src/interfaces/slack/answer/button.ts': 4,
@@ -56,12 +54,10 @@ export const inspectOutput = {
   },
   'add a flag to a command in an error’s text, unless it already has the flag': {
     'src/interfaces/dispatcher/plan/review.ts': 1,
-    'src/interfaces/terminal/own-context.ts': 1,
   },
-  'leave out an exact repeat of a line, a note, a button or a notified title': {
+  'leave out an exact repeat of a line, a note or a button': {
     'commands/secret/status/work.ts': 1,
     'src/app/own-login/screen.ts': 1,
-    'src/engine/run-message.ts': 1,
     'src/features/pull-requests/watch/phases/editing.ts': 1,
   },
   'only change how a text is shown': {
@@ -133,7 +129,7 @@ const layoutNames = /^(?:actions|buttons)$/;
 const outputNames = /^(?:card|lines|notes?|warnings?|details|label|title)$/;
 
 /** The fields that hold a step's text or a printed command. Variables with these names hold all kinds of text. */
-const outputFields = /^(?:text|line|command|awaitedCopy)$/;
+const outputFields = /^(?:text|line|command)$/;
 
 const outputRenderers = /^(?:plainText|textWithCommands|storedText|render[A-Z]\w*)$/;
 

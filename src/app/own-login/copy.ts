@@ -1,5 +1,6 @@
 /** Runs the line of `chatelaine write` that a copy waits for, so that the person needs no second terminal. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Card } from '../../core/cards/card.ts';
 import { describeUnknown } from '../../core/errors.ts';
 import type { OperationSurface } from '../../core/ports/surface.ts';
@@ -15,24 +16,25 @@ export function surfaceThatCopies(
   questions: Pick<Questions, 'show'>,
 ): OperationSurface {
   let copying: Promise<unknown> = Promise.resolve();
-  let usedLine: string | undefined;
-  let asking: { readonly line: string; readonly stop: AbortController } | undefined;
+  let usedLine: Card['awaitedCopy'];
+  let asking: { readonly words: readonly string[]; readonly stop: AbortController } | undefined;
   /** A question must not outlive its line. A write that has begun is finished anyway. */
   const stopUnlessShown = (card: Card): void => {
-    if (card.awaitedCopy !== asking?.line) asking?.stop.abort();
+    if (!isDeepStrictEqual(card.awaitedCopy, asking?.words)) asking?.stop.abort();
   };
-  const current = (card: Card): Card =>
-    usedLine !== undefined && card.awaitedCopy === usedLine ? { ...card, lines: [], actions: [] } : card;
+  const isUsed = (card: Card): boolean =>
+    usedLine !== undefined && isDeepStrictEqual(card.awaitedCopy, usedLine);
+  const current = (card: Card): Card => (isUsed(card) ? { ...card, lines: [], actions: [] } : card);
   return {
     async show(place, card, ...rest) {
       stopUnlessShown(card);
-      const line = card.awaitedCopy;
+      const words = card.awaitedCopy;
       const show = (): ReturnType<OperationSurface['show']> => surface.show(place, current(card), ...rest);
-      if (line === undefined || line === usedLine) return copying.then(show);
+      if (words === undefined || isUsed(card)) return copying.then(show);
       const stop = new AbortController();
-      asking = { line, stop };
+      asking = { words, stop };
       // If it fails, the request keeps waiting, and the person can run the line once the cause is fixed.
-      copying = runWrite(line.split(' ').slice(2), stop.signal)
+      copying = runWrite(words, stop.signal)
         .catch((error: unknown): undefined => {
           questions.show({
             state: 'failure',
@@ -40,7 +42,7 @@ export function surfaceThatCopies(
           });
         })
         .then((code) => {
-          if (code === 0 || stop.signal.aborted) usedLine = line;
+          if (code === 0 || stop.signal.aborted) usedLine = words;
           return show();
         });
       return { surface: 'terminal' };

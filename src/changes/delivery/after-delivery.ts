@@ -3,11 +3,12 @@
 import type { Card } from '../../core/cards/card.ts';
 import type { OperationEnd, OperationWatch } from '../../engine/operation.ts';
 import { notificationOf } from '../../engine/operation-message.ts';
-import { isWatched, watchPods } from './pods/watch.ts';
+import { isWatched, verdictsOf, watchPods } from './pods/watch.ts';
 import { type DeliveryState, isBroken } from './state.ts';
 
 const watch: OperationWatch<DeliveryState> = {
   durationMs: ({ consumers, watchMs = 0 }) => (consumers.some(isWatched) ? watchMs : 0),
+  verdicts: verdictsOf,
   async findChange(context, timeoutMs) {
     const consumers = await watchPods(context, context.state.consumers, timeoutMs);
     return consumers && { consumers };

@@ -1,7 +1,7 @@
 /** Builds the commands with which a person writes a value. */
 
 import type { Call } from '../../core/async/call.ts';
-import { isWriteLine, requiredCli, type ShellCommand, shell } from '../../core/cards/shell-command.ts';
+import { requiredCli, type ShellCommand, shell } from '../../core/cards/shell-command.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names/names.ts';
 import { assertPermitted, type Permit } from '../../core/permit.ts';
@@ -67,9 +67,15 @@ export function commandFromFacts(
   return { ...shell`chatelaine write ${words}`, copiesFrom: line.source?.kind };
 }
 
-/** Says what a stored command requires. A journal of an earlier release has a shell program instead of a line. */
+/** Returns the arguments of a stored command. A journal of an earlier release has a shell program instead of a line. */
+export function storedWriteWords(command = ''): readonly string[] | undefined {
+  const [program, subcommand, ...words] = command.split(' ');
+  return program === 'chatelaine' && subcommand === 'write' ? words : undefined;
+}
+
+/** Says what a stored command requires. */
 export function commandHelp(command: string): string {
-  return isWriteLine(command)
+  return storedWriteWords(command) !== undefined
     ? `It needs ${requiredCli}, works once, and never shows a value.`
     : `Paste it into Bash or Zsh.${command.includes('jq ') ? ' It requires jq.' : ''}`;
 }

@@ -42,8 +42,8 @@ export interface Card {
   readonly vault?: CardVault | undefined;
   /** Set if the new value is the likely cause of a failure, and this would revert it. Never stored or printed. */
   readonly undo?: BotCommand | undefined;
-  /** The `chatelaine write` that a copy waits for, as its journal has it. Never stored or printed. */
-  readonly awaitedCopy?: string | undefined;
+  /** The arguments of the `chatelaine write` that a copy waits for. Never stored or printed. */
+  readonly awaitedCopy?: readonly string[] | undefined;
 }
 
 interface CardVault {
@@ -80,8 +80,8 @@ export type Inline =
   | { readonly person: Actor }
   | { readonly time: string }
   | ShellCommand
-  /** Shown exactly as it is. `vault` is only for JSON output, and names the Vault that a rendered command is for. */
-  | ({ readonly code: string } & Pick<ShellCommand, 'vault' | 'copiesFrom'>)
+  /** Shown exactly as it is. */
+  | { readonly code: string }
   /** A `BotCommand`. It looks like code, and Slack shows it under its configured name. */
   | { readonly command: CommandLine };
 

@@ -12,7 +12,7 @@ import {
 } from './card.ts';
 import {
   type CommandTarget,
-  renderShellCommand,
+  RenderedCommand,
   type ShellCommand,
   usesVaultCli,
   type VaultProduct,
@@ -48,11 +48,19 @@ export function hasVaultCommand(text: Text): boolean {
 
 /** Turns each shell command into a `{ code }` part. */
 export function renderShellCommands(text: Text, productOf: KnownProduct): Text {
-  return mapShellCommands(text, (command) => ({
-    code: renderShellCommand(command, productOf(command.vault)),
-    copiesFrom: command.copiesFrom,
-    ...(command.vault !== undefined && usesVaultCli(command) && { vault: command.vault }),
-  }));
+  return mapShellCommands(text, (command) => new RenderedCommand(command, productOf(command.vault)));
+}
+
+/** Changes every shell command, whether it is still data, already rendered, or in the stored format of an error. */
+export function changeShellCommands(card: Card, change: (command: ShellCommand) => ShellCommand): Card {
+  const inStored = (text: string): string =>
+    textWithCommands(mapShellCommands(findShellCommands(text), change));
+  const inPart = (part: Inline): Inline => {
+    if (typeof part === 'string') return inStored(part);
+    if (part instanceof RenderedCommand) return part.with(change);
+    return isShellCommand(part) ? change(part) : part;
+  };
+  return mapTexts(card, (text) => (typeof text === 'string' ? inStored(text) : text.map(inPart)));
 }
 
 export function renderShellCommandsInCard(card: Card, productOf: KnownProduct): Card {

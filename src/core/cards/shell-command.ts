@@ -18,12 +18,16 @@ export interface ShellCommand extends CommandTarget {
   readonly copiesFrom?: 'secrets' | 'path' | undefined;
 }
 
-/** The words that depend on the target. `--context` means that the command selects a cluster itself. */
-type Keyword = 'bao' | 'BAO_TOKEN' | 'kubectl' | 'helm' | 'chatelaine write' | '--context';
+/** The words that depend on the target. A flag means that the command selects a cluster itself. */
+type Keyword = 'bao' | 'BAO_TOKEN' | 'kubectl' | 'helm' | 'chatelaine write' | '--context' | '--kube-context';
+
+type Words = { readonly [Key in Keyword]?: string };
+
+const hashicorpWords: Words = { bao: 'vault', BAO_TOKEN: 'VAULT_TOKEN' };
 
 /** A program only matches where a command starts, so `-n bao` and `--field-manager=helm` don't. */
 const keyword =
-  /((?<=^|\(|(?:&&|[|;]|--) )(?:bao|kubectl|helm|chatelaine write)(?= )|(?<=export )BAO_TOKEN|(?<=^| )--context(?= ))/;
+  /((?<=^|\(|(?:&&|[|;]|--) )(?:bao|kubectl|helm|chatelaine write)(?= )|(?<=export )BAO_TOKEN|(?<=^| )--(?:kube-)?context(?= ))/;
 
 /**
  * A template tag that builds a command. Write it for OpenBao, and without a context.
@@ -61,34 +65,57 @@ function splitKeywords(text: string): ShellCommand['shell'] {
  * Threat: without a context, a pasted command changes whichever cluster the user's current context selects.
  */
 export function renderShellCommand(command: ShellCommand, product?: VaultProduct): string {
-  const cluster = hasKeyword(command, '--context') ? undefined : command.cluster;
-  const context = (flag: string): string => (cluster === undefined ? '' : ` ${flag} ${cluster}`);
-  const words: Record<Keyword, string> = {
-    bao: product === 'hashicorp' ? 'vault' : 'bao',
-    BAO_TOKEN: product === 'hashicorp' ? 'VAULT_TOKEN' : 'BAO_TOKEN',
-    kubectl: `kubectl${context('--context')}`,
-    helm: `helm${context('--kube-context')}`,
-    'chatelaine write': 'chatelaine write',
-    '--context': '--context',
-  };
-  const line = command.shell.map((part) => (typeof part === 'string' ? part : words[part.keyword])).join('');
-  return command.copiesFrom === 'secrets' ? line + context('--context') : line;
+  const { cluster } = command;
+  const targeted = withClusterFlags(command, (flag) => (cluster ? ` ${flag} ${cluster}` : ''));
+  const { shell: parts } = withWords(targeted, product === 'hashicorp' ? hashicorpWords : {});
+  return parts.map((part) => (typeof part === 'string' ? part : part.keyword)).join('');
+}
+
+/** A command as it is typed, which a terminal can still adapt to its shell. Only the public fields are stored or printed. */
+export class RenderedCommand {
+  readonly code: string;
+  /** For JSON output: the Vault that the command is for. */
+  readonly vault: string | undefined;
+  readonly #source: ShellCommand;
+  readonly #product: VaultProduct | undefined;
+
+  constructor(source: ShellCommand, product: VaultProduct | undefined) {
+    this.code = renderShellCommand(source, product);
+    this.vault = usesVaultCli(source) ? source.vault : undefined;
+    this.#source = source;
+    this.#product = product;
+  }
+
+  with(change: (command: ShellCommand) => ShellCommand): RenderedCommand {
+    return new RenderedCommand(change(this.#source), this.#product);
+  }
+}
+
+/** Replaces keywords, and appends `end` to the line. */
+export function withWords(command: ShellCommand, words: Words, end = ''): ShellCommand {
+  const parts = command.shell.map((part) =>
+    typeof part === 'string' ? part : (words[part.keyword] ?? part),
+  );
+  return { ...command, shell: [...parts, end] };
+}
+
+/** Adds flags to every program that connects to a cluster. `flags` gets that program's flag for a context. */
+export function withClusterFlags(command: ShellCommand, flags: (flag: string) => string): ShellCommand {
+  if (hasKeyword(command, '--context', '--kube-context')) return command;
+  const words = { kubectl: `kubectl${flags('--context')}`, helm: `helm${flags('--kube-context')}` };
+  return withWords(command, words, command.copiesFrom === 'secrets' ? flags('--context') : '');
 }
 
 /** Earlier releases have no `chatelaine write`. */
 export const requiredCli = 'the Chatelaine CLI 0.8.0 or later';
 
-export function isWriteLine(line: string): boolean {
-  return line.startsWith('chatelaine write ');
-}
-
 /** `chatelaine write` counts too, because it takes its address and login from the Vault CLI's settings. */
 export function usesVaultCli(command: ShellCommand): boolean {
-  return hasKeyword(command, 'bao') || hasKeyword(command, 'chatelaine write');
+  return hasKeyword(command, 'bao', 'chatelaine write');
 }
 
-function hasKeyword({ shell: parts }: ShellCommand, wanted: Keyword): boolean {
-  return parts.some((part) => typeof part !== 'string' && part.keyword === wanted);
+function hasKeyword({ shell: parts }: ShellCommand, ...wanted: readonly Keyword[]): boolean {
+  return parts.some((part) => typeof part !== 'string' && wanted.includes(part.keyword));
 }
 
 /** Tells the reader which of several Vaults a command is for. */

@@ -76,9 +76,9 @@ function isError(card: Card | Report): boolean {
   return card.result.outcome === 'failed' || card.result.outcome === 'invalid';
 }
 
-/** Replaces each command in a text with a `{ code }` part, and drops `copiesFrom`. The JSON format has neither. */
-function commandAsCode(key: string, value: unknown): unknown {
-  if (!Array.isArray(value)) return key === 'copiesFrom' ? undefined : value;
+/** Replaces each command in a text with a `{ code }` part, because the JSON format has no commands. */
+function commandAsCode(_key: string, value: unknown): unknown {
+  if (!Array.isArray(value)) return value;
   return value.map((part: unknown) => (isCommandPart(part) ? { code: plainText([part]) } : part));
 }
 

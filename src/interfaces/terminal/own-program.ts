@@ -1,9 +1,9 @@
 /** Makes a printed line of `chatelaine write` start this CLI again, so that a script can run it as it stands. */
 
 import { basename, delimiter, dirname, resolve } from 'node:path';
-import { type Card, type Inline, plainText } from '../../core/cards/card.ts';
-import { mapTexts } from '../../core/cards/commands.ts';
-import { isWriteLine } from '../../core/cards/shell-command.ts';
+import type { Card } from '../../core/cards/card.ts';
+import { changeShellCommands } from '../../core/cards/commands.ts';
+import { withWords } from '../../core/cards/shell-command.ts';
 import { quoteForShell } from './shell-commands.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -27,11 +27,7 @@ export function isOnUserPath(script: string, env: Environment): boolean {
 /** A copy also gets `--yes`, which a terminal ignores. Without a program, the card stays as it is. */
 export function withOwnProgram(card: Card, program: string | undefined): Card {
   if (program === undefined) return card;
-  const adapt = (part: Inline): Inline => {
-    const line = plainText([part]);
-    if (typeof part === 'string' || !isWriteLine(line)) return part;
-    const yes = 'copiesFrom' in part && part.copiesFrom ? ' --yes' : '';
-    return { code: `${program}${line.slice('chatelaine'.length)}${yes}` };
-  };
-  return mapTexts(card, (text) => (typeof text === 'string' ? text : text.map(adapt)));
+  return changeShellCommands(card, (command) =>
+    withWords(command, { 'chatelaine write': `${program} write` }, command.copiesFrom ? ' --yes' : ''),
+  );
 }

@@ -1,4 +1,4 @@
-/** What an alert about missing keys shows, so that its button can provide them without showing the offer first. */
+/** The warnings and buttons of an alert about missing keys, which can provide them without showing the offer first. */
 
 import { createHash } from 'node:crypto';
 import { botCommand } from '../../core/cards/bot-command.ts';
@@ -24,8 +24,14 @@ export function mayBeGeneratedOnGuess(key: string): boolean {
   return identity?.kind === 'own' && identity.isGuess === true;
 }
 
-/** `token` takes the place of an offer's ID in the button, and binds it to these keys and warnings. */
-export function alertOffer(target: string, keys: readonly string[], isFromGit = false) {
+interface AlertOffer {
+  readonly warnings: readonly string[];
+  /** Takes the place of an offer's ID in the button, and binds it to the keys and warnings. */
+  readonly token: string;
+  readonly actions: readonly Action[];
+}
+
+export function alertOffer(target: string, keys: readonly string[], isFromGit = false): AlertOffer {
   const sorted = keys.toSorted();
   const guessed = sorted.filter(mayBeGeneratedOnGuess);
   const guess = `Chatelaine may generate ${listKeys(guessed)}. If stored data depends on the old value, enter that instead.`;

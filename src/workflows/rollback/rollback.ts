@@ -8,7 +8,7 @@ import type { DeliveringOperation, Delivery } from '../../changes/delivery/deliv
 import { isVerifiedEverywhere } from '../../changes/delivery/inventory.ts';
 import { isHeldBackByLogin } from '../../changes/delivery/logins/holders.ts';
 import { waitForClusters } from '../../changes/delivery/plan/loading-clusters.ts';
-import { isWatched, watchIntervalMs } from '../../changes/delivery/pods/watch.ts';
+import { isWatched, verdictsOf, watchIntervalMs } from '../../changes/delivery/pods/watch.ts';
 import { otherHoldersOf } from '../../changes/delivery/reach.ts';
 import { isFailingConsumer, type ReaderProgress } from '../../changes/delivery/state.ts';
 import { finishAtIssuers } from '../../changes/issuers/finish.ts';
@@ -99,6 +99,7 @@ export function rollbackOperation(options: RollbackOptions): DeliveringOperation
     repliesAtEnd: (state, end) => rollbackReplies(state, end, options),
     watch: {
       durationMs: (state) => watchDurationMs(state, origins),
+      verdicts: (state) => allDeliveries(state, origins).flatMap(verdictsOf),
       findChange: (context, timeoutMs) => findLaterChange(context, origins, timeoutMs),
     },
     successor: (state, ending) => withNewItems(state, ending, options),
@@ -282,6 +283,11 @@ function watchDurationMs(rollback: RollbackState, origins: Origins): number {
   return Math.max(...own, watchOfRest(rollback, origin)?.durationMs(state) ?? 0);
 }
 
+function allDeliveries(rollback: RollbackState, origins: Origins): readonly Delivery[] {
+  const { origin, state } = openOrigin(rollback, origins);
+  return [...restoreDeliveries(rollback), ...origin.deliveries(state)];
+}
+
 /** Watches the pods that got the old value back, and those of the origin's other deliveries. */
 function findLaterChange(
   context: WatchContext<RollbackState>,
@@ -291,9 +297,7 @@ function findLaterChange(
   const { items, origin: stored } = context.state;
   const { origin, state } = openOrigin(context.state, origins);
   const deliveries = restoreDeliveries(context.state);
-  const intervalMs = watchIntervalMs(
-    [...deliveries, ...origin.deliveries(state)].flatMap(({ consumers }) => consumers),
-  );
+  const intervalMs = watchIntervalMs(allDeliveries(context.state, origins).flatMap((each) => each.consumers));
   return poll(context, { intervalMs, timeoutMs }, async () => {
     const changes = await watchDeliveries(context, deliveries, 0);
     if (changes !== undefined)

@@ -5,7 +5,8 @@ import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import { toStoredCard } from '../../../src/core/cards/stored-card.ts';
 
 const line = 'chatelaine write kv/a --after 0 --from-secret a --for home/a';
-const waiting = { state: 'working', title: 'Copy', awaitedCopy: line, lines: [[{ code: line }]] };
+const words = line.split(' ').slice(2);
+const waiting = { state: 'working', title: 'Copy', awaitedCopy: words, lines: [[{ code: line }]] };
 
 async function open(runWrite) {
   const shown = [];
@@ -18,11 +19,11 @@ async function open(runWrite) {
 
 test.each([
   ['fails', { state: 'failure', title: 'Too late' }],
-  ['gets another line', { ...waiting, lines: [], awaitedCopy: line.replace('kv/a', 'kv/a KEY') }],
+  ['gets another line', { ...waiting, lines: [], awaitedCopy: words.toSpliced(1, 0, 'KEY') }],
 ])('the copy’s question ends when its request %s', async (_what, card) => {
   const runWrite = vi.fn((_words, signal) => once(signal, 'abort').then(() => 1));
   const { shown, update } = await open(runWrite);
-  void update(waiting);
+  void update({ ...waiting, awaitedCopy: [...words] });
   expect(runWrite.mock.lastCall[1].aborted).toBe(false);
   await update(card);
   expect(shown.at(-1)).toEqual(card);

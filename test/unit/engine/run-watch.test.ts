@@ -109,6 +109,25 @@ test.each([
   expect(harness.vault.store.entry(path)?.current).toBe(8 + rollbacks);
 });
 
+test.each([
+  ['an excused restart', 1, () => ({ excusedRestart: { cause: 'crash', pod: 'b', excuse: 'alone' } })],
+  ['the failure of another pod', 2, ({ reason }) => ({ reason: { ...reason, pod: 'b' } })],
+])('%s after a crash makes %i notifications in all', async (_what, count, change) => {
+  const { replies } = await takeOver(rotate, 2, (harness) => {
+    crash(harness);
+    const watch = harness.operations.definitionOf('rotate').watch!;
+    const original = watch.findChange;
+    const findChange = vi
+      .spyOn(watch, 'findChange')
+      .mockImplementationOnce(original)
+      .mockImplementationOnce(async ({ state }) => ({
+        consumers: state.consumers.map((each) => ({ ...each, ...change(each) })),
+      }));
+    onTestFinished(() => findChange.mockRestore());
+  });
+  expect(replies).toEqual(Array(count).fill(expect.stringContaining('@robin')));
+});
+
 test('a watch that reaches its limit of corrections says that it is unfinished', async () => {
   const { replies } = await takeOver(rotate, 2, ({ operations }) => {
     const watch = operations.definitionOf('rotate').watch!;

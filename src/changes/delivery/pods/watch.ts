@@ -35,6 +35,11 @@ export function isWatched({ newPods, reason }: ConsumerProgress): boolean {
   return newPods?.mark !== undefined && (isFailure(reason) || reason?.code === 'recovered');
 }
 
+/** Leaves out what the card only remarks on: an excused restart, or a newer version. */
+export function verdictsOf({ consumers }: { consumers: readonly ConsumerProgress[] }): readonly unknown[] {
+  return consumers.map(({ state, reason }) => (isFailure(reason) ? { state, reason } : { state }));
+}
+
 /**
  * Checks the pods that got the new value until a workload fails, recovers or has a container restarted, and then returns
  * the updated consumers. Returns undefined if nothing has changed after `timeoutMs`. The pods of the bot's later restarts

@@ -131,7 +131,7 @@ export function waitSubject(
 }
 
 const watch = {
-  durationMs: (state: VersionState): number => afterDelivery.watch.durationMs(state),
+  ...afterDelivery.watch,
   async findChange(
     context: WatchContext<VersionState>,
     timeoutMs: number,

@@ -7,7 +7,7 @@ import {
   withAnswerButtons,
   withoutCliLine,
 } from '../../../changes/entry/cards.ts';
-import { commandHelp } from '../../../changes/entry/command.ts';
+import { commandHelp, storedWriteWords } from '../../../changes/entry/command.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, Text } from '../../../core/cards/card.ts';
 import { errorLines } from '../../../core/cards/error-card.ts';
@@ -48,7 +48,7 @@ export function moveInCard(state: MoveInState, status: OperationStatus): Card {
   const card: Card = {
     state: 'working',
     title: `Copy the values of ${target} into Vault`,
-    awaitedCopy: state.command,
+    awaitedCopy: storedWriteWords(state.command),
     lines: [
       ...(state.from ? pathInstructions(state, state.from) : instructions(state)),
       `Chatelaine will then sync, restart the app and verify its pods. ${state.from ? 'The old path stays as it is.' : 'Afterwards, stop whatever made the old Secret from updating it.'}`,

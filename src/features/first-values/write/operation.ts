@@ -164,7 +164,7 @@ async function verifyPaths(context: Context): Promise<void> {
 }
 
 const watch: OperationWatch<FirstValuesState> = {
-  durationMs: (state) => afterDelivery.watch.durationMs(state),
+  ...afterDelivery.watch,
   async findChange(context, timeoutMs) {
     const { paths, consumers: watched } = context.state;
     const [first, ...others] = paths.map(({ path, write }) => ({ path, version: write.version }));

@@ -1,6 +1,6 @@
 /** Notices if an app fails or recovers after its batch has moved on or stopped. */
 
-import { isWatched, watchIntervalMs } from '../../../changes/delivery/pods/watch.ts';
+import { isWatched, verdictsOf, watchIntervalMs } from '../../../changes/delivery/pods/watch.ts';
 import { isFailingConsumer } from '../../../changes/delivery/state.ts';
 import type { OperationWatch, StepContext } from '../../../engine/operation.ts';
 import { watchDeliveries } from '../watch-deliveries.ts';
@@ -40,6 +40,7 @@ export const batchWatch: OperationWatch<BatchState> = {
     batchDeliveries(batch).some(({ consumers }) => consumers.some(isWatched))
       ? batch.settings.watchSeconds * 1000
       : 0,
+  verdicts: (batch) => batchDeliveries(batch).flatMap(verdictsOf),
   async findChange(context, timeoutMs) {
     const { watched = [], rotations } = context.state;
     // An item with two rotations can be in both lists, so its index doesn't identify a delivery.

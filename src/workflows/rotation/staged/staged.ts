@@ -6,7 +6,7 @@
 
 import type { Delivery, SingleDeliveryState } from '../../../changes/delivery/deliveries.ts';
 import { waitForClusters } from '../../../changes/delivery/plan/loading-clusters.ts';
-import { isWatched } from '../../../changes/delivery/pods/watch.ts';
+import { isWatched, verdictsOf } from '../../../changes/delivery/pods/watch.ts';
 import { blocksLaterClusters } from '../../../changes/delivery/rollout-order.ts';
 import { type ConsumerProgress, isBroken } from '../../../changes/delivery/state.ts';
 import { childContext, runChild, touchedByChild } from '../../../engine/child.ts';
@@ -48,6 +48,7 @@ export const staged = defineOperation({
     stageDeliveries(state).some(isBroken) ? [notificationOf(card, actor)] : [],
   watch: {
     durationMs: (state) => (consumersOf(state).some(isWatched) ? state.settings.watchSeconds * 1000 : 0),
+    verdicts: (state) => stageDeliveries(state).flatMap(verdictsOf),
     findChange: findChangedStages,
   },
   steps: [{ name: 'stages', run: runStages }],

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { plainText } from '../../../../src/core/cards/card.ts';
+import { renderShellCommands } from '../../../../src/core/cards/commands.ts';
 import { parseShellCommand, shell } from '../../../../src/core/cards/shell-command.ts';
 import { configuredCluster, withOwnContext } from '../../../../src/interfaces/terminal/own-context.ts';
 
@@ -7,10 +8,13 @@ test.each([
   [[shell`kubectl get pods`], "kubectl --context 'my lab' get pods"],
   ['Run `kubectl get pods`.', "kubectl --context 'my lab' get pods"],
   [
-    [{ code: 'helm get a | kubectl apply' }],
+    renderShellCommands([shell`helm get a | kubectl apply`], () => undefined),
     "helm --kube-context 'my lab' get a | kubectl --context 'my lab' apply",
   ],
-  [[{ code: 'kubectl --context other get pods' }], 'kubectl --context other get pods'],
+  [[shell`kubectl --context other get pods`], 'kubectl --context other get pods'],
+  [[{ ...shell`kubectl get pods`, cluster: 'other' }], 'kubectl --context other get pods'],
+  ['Run `helm --kube-context other list`.', 'helm --kube-context other list'],
+  [[shell`echo ${'a; kubectl b'}`], 'echo a; kubectl b'],
   [[parseShellCommand('chatelaine write kv/a --from-secret a')], "--from-secret a --context 'my lab'"],
 ])('%j names the context that was used', (line, expected) => {
   const { lines } = withOwnContext({ state: 'info', title: '', lines: [line] }, { context: 'my lab' });

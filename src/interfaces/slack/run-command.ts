@@ -54,7 +54,9 @@ export async function runCommand(
   } catch (error) {
     if (!isKnownError(error)) throw error;
     const card = refusedCard(request, error, requestIdOf(interaction.deliveryId));
-    return replyPrivately(context, interaction, card);
+    // This is sent even after a refusal as too slow, because a request that was saved after all will run.
+    interaction.acknowledger.recordAnswer(card);
+    return replyPrivately(context, { ...interaction, acknowledger: noAcknowledger }, card);
   }
   const { form, acknowledger } = interaction;
   const waitMs = timeLeftMs(context, interaction);

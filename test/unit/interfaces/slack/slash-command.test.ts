@@ -134,6 +134,19 @@ describe('a slash command', () => {
     expect(dispatcher.requests.map(({ rawArgs }) => rawArgs)).toEqual([{ namespace: 'again' }]);
   });
 
+  test('is said to be still possible if it was refused as too slow, but may have been saved', async () => {
+    const { slack, dispatcher } = await startBot({ clock: fastClock(10) });
+    const saving = Promise.withResolvers<never>();
+    dispatcher.receive = () => saving.promise;
+    await slack.say({ ...robin, text: '/secret list' });
+    const state = 'The request may still have been accepted.';
+    const details = { activity: 'saving this request', problem: 'it timed out', state, next: 'Wait.' };
+    saving.reject(new ChatelaineError({ ...details, code: 'deadline-passed', outcomeUnknown: true }));
+    await expect
+      .poll(() => visibleMessages(slack, robin.user, robin.channel))
+      .toEqual([expect.stringContaining('responding too slowly'), expect.stringContaining(state)]);
+  });
+
   // Another pod may acknowledge a copy, in which case Slack shows no error.
   test('never runs if it is saved but can’t be acknowledged, and the user is told', async () => {
     const { slack, bot, dispatcher } = await startBot();

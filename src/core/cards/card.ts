@@ -80,7 +80,7 @@ export type Inline =
   | { readonly person: Actor }
   | { readonly time: string }
   | ShellCommand
-  /** Shown exactly as it is. */
+  /** Shown exactly as it is, unless it is a `RenderedCommand`. A copy of one can't be adapted for a terminal. */
   | { readonly code: string }
   /** A `BotCommand`. It looks like code, and Slack shows it under its configured name. */
   | { readonly command: CommandLine };

@@ -46,7 +46,7 @@ export function hasVaultCommand(text: Text): boolean {
   return [text].flat().some((part) => isShellCommand(part) && usesVaultCli(part));
 }
 
-/** Turns each shell command into a `{ code }` part. */
+/** Turns each shell command into a `RenderedCommand`. */
 export function renderShellCommands(text: Text, productOf: KnownProduct): Text {
   return mapShellCommands(text, (command) => new RenderedCommand(command, productOf(command.vault)));
 }

@@ -21,8 +21,8 @@ export type AcknowledgementOutcome = Promise<{ readonly body: Acknowledgement | 
 
 /**
  * Sends the acknowledgement that Slack expects within three seconds. It is sent after the request is stored, so that
- * another bot pod can answer if this one dies. If storing takes too long, the request is refused and never runs,
- * because nobody would learn its outcome if this pod died.
+ * another bot pod can answer if this one dies. If storing takes too long, the request is refused, because nobody would
+ * learn its outcome if this pod died. It then only runs if it was stored and the response was lost.
  */
 export class Acknowledger {
   readonly #send: (body?: Acknowledgement) => Promise<void>;

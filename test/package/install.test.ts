@@ -15,7 +15,7 @@ import { openLaptop } from '../unit/features/init/run-init.ts';
 import { createRepository } from './repository.ts';
 import { openShell, type Shell } from './shell.ts';
 import { type Toolchain, toolchains } from './toolchain.ts';
-import { runStep } from './workflow-step.ts';
+import { packRelease, runStep } from './workflow-step.ts';
 
 const root = join(import.meta.dirname, '../..');
 const readme = await readFile(join(root, 'README.md'), 'utf8');
@@ -44,17 +44,9 @@ beforeAll(async () => {
   [fromGit] = await Promise.all([
     // This npm needs the workaround in scripts/prepare.js.
     installCopy('GIT_URL', { node: 20, npm: 11 }),
-    packRelease(),
+    openShell(folder, strictest).then(({ env }) => packRelease(root, folder, env)),
   ]);
 });
-
-async function packRelease(): Promise<void> {
-  const { env: user } = await openShell(folder, strictest);
-  const github = { GITHUB_SERVER_URL: 'https://github.com', GITHUB_REPOSITORY: 'Ada/bots' };
-  const env = { ...user, ...github, RUNNER_TEMP: folder, GITHUB_OUTPUT: join(folder, 'output') };
-  const { code, output } = await runStep('release.yaml', 'npm pack', { cwd: root, env });
-  expect(code, output).toBe(0);
-}
 
 afterAll(() => rm(folder, { recursive: true, force: true }));
 

@@ -42,3 +42,11 @@ export async function runStep(
     );
   });
 }
+
+/** Writes the tarball of a release to `folder`. Unlike that of a plain `npm pack`, it installs without a registry. */
+export async function packRelease(cwd: string, folder: string, user: Runner['env']): Promise<void> {
+  const github = { GITHUB_SERVER_URL: 'https://github.com', GITHUB_REPOSITORY: 'Ada/bots' };
+  const env = { ...user, ...github, RUNNER_TEMP: folder, GITHUB_OUTPUT: join(folder, 'output') };
+  const { code, output } = await runStep('release.yaml', 'npm pack', { cwd, env });
+  if (code !== 0) throw new Error(`The release's tarball wasn't packed:\n${output}`);
+}

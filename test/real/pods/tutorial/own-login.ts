@@ -1,12 +1,12 @@
 /** Changes secrets with the installed package and `--own-login`, before and after the bot is installed. */
 
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { expect } from 'vitest';
 import { version } from '../../../../src/version.ts';
+import { packRelease } from '../../../package/workflow-step.ts';
 import type { NewUser } from '../../new-user.ts';
 import { applyManifests } from '../../servers/manifests.ts';
 import type { PodCluster } from '../../servers/pods/pod-cluster.ts';
@@ -15,8 +15,6 @@ import { vaultCall } from '../../support.ts';
 import { externalSecretManifest, scripts, workloadManifest } from '../app-manifests.ts';
 import { type App, openApps } from '../apps.ts';
 import { listPods, valueIn } from '../pod.ts';
-
-const run = promisify(execFile);
 
 const rotation = (app: App): string => `secret rotate ${app.id} TOKEN --own-login`;
 
@@ -32,7 +30,7 @@ export async function prepareOwnLogin(
     apps.start({ name: 'healthy', probe: true }),
     apps.start({ name: 'crashing', probe: true, script: scripts.crashesAtOnce }),
     apps.start({ name: 'killed', probe: true }),
-    run('npm', ['pack', '--cache', join(folder, 'npm'), '--pack-destination', folder]),
+    packRelease(process.cwd(), folder, { HOME: folder }),
   ]);
   const prefix = join(folder, 'installed');
   const env = { ...login, VAULT_TOKEN: token, KUBECONFIG: cluster.adminFile, PATH: process.env['PATH'] };

@@ -5,7 +5,7 @@ import { expect } from 'vitest';
 import { until } from '../servers/until.ts';
 import { commandIn, enterKeys, readRunbook } from './instructions.ts';
 import type { Setup } from './setup.ts';
-import { expectGreen, expectGreenRotation, watchAlerts } from './slack.ts';
+import { chatOf, expectGreen, expectGreenRotation, watchAlerts } from './slack.ts';
 import { findRoles, initialise, nodes, restart, restartEmpty, urlOf } from './vault.ts';
 
 /** `page` is the runbook, with the variants that the setup needs as `sh` blocks. */
@@ -41,11 +41,16 @@ export async function disaster(setup: Setup, page?: string): Promise<void> {
   await expectGreenRotation(setup);
   await alerts.allClear();
   expect(await generated()).toBe(passwords);
-  await until(() => expectGreen(setup, '/vault status').then(() => true), {
-    what: 'three voters',
-    pollMs: 5_000,
-  });
+  await until(() => expectThreeVoters(setup), { what: 'three voters', pollMs: 5_000 });
   await expectGreen(setup, '/vault snapshot');
+}
+
+/** The earlier outages have restarted the nodes often enough to count as a loop, which the status names for a day. */
+async function expectThreeVoters(setup: Setup): Promise<boolean> {
+  const { text } = await chatOf(setup).ask('/vault status');
+  expect(text).toMatch(/Vault is up(?:, but \S+ keeps restarting)?$/m);
+  expect(text).toContain('3 voters; can tolerate 1 node failure');
+  return true;
 }
 
 /** Otherwise, `type` would wait for the background jobs to close their output. */

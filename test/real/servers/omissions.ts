@@ -18,19 +18,20 @@ export const externalSecrets: Omissions = {
   },
 };
 
-/** Drops the discovery of Raft peers in clouds, most cloud seals, and the engine that issues Kubernetes tokens. */
+/**
+ * Drops the discovery of Raft peers in clouds, two database plug-ins, and the engine that issues Kubernetes tokens.
+ * Transit's restore endpoint and one flag of `auth tune` need newer `sdk` and `api` modules than are published.
+ */
 export const openBao: Omissions = {
   'github.com/hashicorp/go-discover': {
     'discover.go': [linesWith(/go-discover\/provider\/|&\w+\.Provider\{\},/)],
   },
-  'github.com/openbao/openbao': {
-    'vault/raft.go': [linesWith(/discoverk8s/)],
-    'helper/builtinplugins/registry.go': [linesWith(/logicalKube|dbCass|dbInflux/)],
-    'internalshared/configutil/kms.go': [
-      linesWith(/wrappers\/(?:alicloudkms|azurekeyvault|gcpckms|kmip|ocikms)\//),
-      /^\tcase wrapping\.WrapperType(?:AliCloud|Azure|Gcp|Kmip|Oci)[^]*?\n\n/gm,
-      /^func Get(?:AliCloud|Azure|GCP|Kmip|OCI)[^]*?^\}/gm,
-    ],
+  'github.com/openbao/openbao/v2': {
+    'internal/vault/raft.go': [linesWith(/discoverk8s/)],
+    'internal/helper/builtinplugins/registry.go': [linesWith(/logicalKube|dbCass|dbInflux/)],
+    'internal/builtin/logical/transit/backend.go': [linesWith(/b\.pathRestore\(\)/)],
+    'internal/builtin/logical/transit/path_restore.go': [wholeFile],
+    'internal/command/auth_tune.go': [linesWith(/mountConfigInput\.CaseSensitiveAlias/)],
   },
 };
 

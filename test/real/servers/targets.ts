@@ -55,6 +55,9 @@ export interface Target {
 
 const strip = '-s -w';
 
+/** The Go release for the modules that need Go 1.27. */
+const toolchain = 'go1.27.3';
+
 const kubernetes: Module = {
   path: 'k8s.io/kubernetes',
   version: 'v1.34.4',
@@ -64,7 +67,7 @@ const kubernetes: Module = {
 /** These targets use the same compiler and flags, so that the libraries they share are compiled once. */
 const forWholeLoop = {
   ldflags: strip,
-  toolchain: 'go1.27.3',
+  toolchain,
   isUnoptimized: true,
   isOptional: true,
 } as const;
@@ -115,20 +118,22 @@ export const targets: readonly Target[] = [
   },
   {
     name: 'openbao',
-    version: '2.4.0',
+    version: '2.7.3',
     module: {
-      path: 'github.com/openbao/openbao',
-      version: 'v0.0.0-20250828202315-f9407a27fbee',
-      sum: 'h1:TqHCYIwKxup9rYGBlqYdC23EdZ0q5QJCa1KYVyVWyDU=',
+      path: 'github.com/openbao/openbao/v2',
+      version: 'v2.7.3',
+      sum: 'h1:ifkQqXDZDBZjGNWW2DLHYFnxGDHYChxyA7V8SHfVKV4=',
     },
     omits: openBao,
-    ldflags: `${strip} -X github.com/openbao/openbao/version.fullVersion=2.4.0`,
+    toolchain,
+    isUnoptimized: true,
+    ldflags: `${strip} -X github.com/openbao/openbao/v2/internal/version.fullVersion=2.7.3`,
     programs: [
       {
         name: 'bao',
-        package: 'github.com/openbao/openbao',
+        package: 'github.com/openbao/openbao/v2',
         variable: 'CHATELAINE_TEST_BAO',
-        says: { args: ['version'], version: /OpenBao v2\.4\./ },
+        says: { args: ['version'], version: /OpenBao v2\.7\.3\b/ },
       },
     ],
     files: [],

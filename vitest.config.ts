@@ -15,6 +15,7 @@ const structure = globSync('test/structure/*.test.ts', {
 
 const onMocks = {
   globalSetup: ['test/support/bundle.ts', 'test/scenarios/e2e/browser-for-all.ts'],
+  setupFiles: ['./test/support/simulate-deadlines.ts'],
   // Load the libraries once per worker, instead of once per file.
   isolate: false,
   // Concurrent tests mostly wait, so many can run at once.
@@ -61,7 +62,7 @@ export default defineConfig({
         test: {
           ...onMocks,
           name: 'unit',
-          setupFiles: ['./test/support/measure-file.ts'],
+          setupFiles: [...onMocks.setupFiles, './test/support/measure-file.ts'],
           // Each worker loads the whole source, which costs as much as fifty test files.
           maxWorkers: 3,
           sequence: { groupOrder: 1 },

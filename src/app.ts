@@ -8,6 +8,7 @@ import type { Metrics, ReplicaState } from './app/metrics/metrics.ts';
 import { startConfiguredWatch } from './app/watchers/tasks.ts';
 import { surfaceWithVaultCli } from './app/with-vault-cli.ts';
 import { waitUntil } from './core/async/poll.ts';
+import { timeoutSignal } from './core/async/timer.ts';
 import { ChatelaineError, describeUnknown } from './core/errors.ts';
 import type { Cluster } from './core/ports/cluster.ts';
 import type { OperationSurface } from './core/ports/surface.ts';
@@ -185,7 +186,7 @@ export async function startWebhook(
     clock,
     log,
     onProposal(number) {
-      const call = { signal: AbortSignal.timeout(checkRequestTimeoutMs), requestId: 'webhook' };
+      const call = { signal: timeoutSignal(checkRequestTimeoutMs), requestId: 'webhook' };
       requestCheck(gitops.proposals, number, clock, call).catch((error: unknown) => {
         log.warn(
           { reason: describeUnknown(error) },

@@ -48,11 +48,12 @@ export class Delivery {
   async send(type: EnvelopeType, payload: Fields, retry: Fields = {}): Promise<Delivered> {
     const started = performance.now();
     const limit = acknowledgeMs * this.#options.scale;
+    const { clock, duplicate } = this.#options;
     const http = this.#options.http();
     const answer =
       http === undefined
         ? await this.#sendOverSocket({ type, payload, ...retry }, limit)
-        : await postSigned(http, { type, payload, limit, twice: this.#options.duplicate() !== false });
+        : await postSigned(http, { type, payload, limit, clock, twice: duplicate() !== false });
     const tookMs = performance.now() - started;
     if (answer === 'operation_timeout' || answer === 'dispatch_failed') return { kind: answer, tookMs };
     return { kind: 'acknowledged', payload: isFields(answer) ? answer : {}, tookMs };
@@ -99,6 +100,7 @@ interface SignedRequest {
   readonly payload: Fields;
   /** The timeout in milliseconds. */
   readonly limit: number;
+  readonly clock: SlackClock;
   readonly twice: boolean;
 }
 
@@ -112,8 +114,9 @@ export async function postSigned(http: SignedHttp, request: SignedRequest): Prom
   const json = request.type === 'events_api';
   const body = json ? JSON.stringify(request.payload) : formOf(request.type, request.payload);
   const contentType = json ? 'application/json' : 'application/x-www-form-urlencoded';
-  if (request.twice) void post(http, { body, contentType, limit: request.limit });
-  return post(http, { body, contentType, limit: request.limit });
+  const raw = { body, contentType, limit: request.limit, clock: request.clock };
+  if (request.twice) void post(http, raw);
+  return post(http, raw);
 }
 
 function formOf(type: EnvelopeType, payload: Fields): string {
@@ -126,10 +129,13 @@ interface Raw {
   readonly body: string;
   readonly contentType: string;
   readonly limit: number;
+  readonly clock: SlackClock;
 }
 
-async function post(http: SignedHttp, { body, contentType, limit }: Raw): Promise<unknown> {
+async function post(http: SignedHttp, { body, contentType, limit, clock }: Raw): Promise<unknown> {
   const timestamp = Math.floor(Date.now() / 1000) + (http.skewSeconds ?? 0);
+  const timeout = new AbortController();
+  const cancel = clock.startTimer(limit, () => timeout.abort());
   try {
     const response = await fetch(http.requestUrl, {
       method: 'POST',
@@ -140,15 +146,15 @@ async function post(http: SignedHttp, { body, contentType, limit }: Raw): Promis
         'x-slack-request-timestamp': String(timestamp),
         'x-slack-signature': sign(http.signingSecret, timestamp, body),
       },
-      signal: AbortSignal.timeout(limit),
+      signal: timeout.signal,
     });
     const text = await response.text();
     if (!response.ok) return 'dispatch_failed';
     return readAnswer(text);
-  } catch (error) {
-    return error instanceof DOMException && error.name === 'TimeoutError'
-      ? 'operation_timeout'
-      : 'dispatch_failed';
+  } catch {
+    return timeout.signal.aborted ? 'operation_timeout' : 'dispatch_failed';
+  } finally {
+    cancel();
   }
 }
 
@@ -164,14 +170,21 @@ function readAnswer(text: string): unknown {
 /** Sends the two requests with which Slack verifies a request URL: the challenge and the slash command SSL check. */
 export async function verifyRequestUrl(
   http: SignedHttp,
+  clock: SlackClock,
 ): Promise<{ readonly challenge: boolean; readonly sslCheck: boolean }> {
   const challenge = crypto.randomUUID();
   const verification = JSON.stringify({ type: 'url_verification', token: 'unused', challenge });
-  const answer = await post(http, { body: verification, contentType: 'application/json', limit: 3000 });
+  const answer = await post(http, {
+    body: verification,
+    contentType: 'application/json',
+    limit: 3000,
+    clock,
+  });
   const check = await post(http, {
     body: 'ssl_check=1&token=unused',
     contentType: 'application/x-www-form-urlencoded',
     limit: 3000,
+    clock,
   });
   const echoed = typeof answer === 'object' && answer !== null && JSON.stringify(answer).includes(challenge);
   return { challenge: echoed, sslCheck: typeof check === 'object' };

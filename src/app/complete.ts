@@ -3,6 +3,7 @@
 import { homedir } from 'node:os';
 import { startTerminal } from '../app.ts';
 import { untilAborted } from '../core/async/promises.ts';
+import { timeoutSignal } from '../core/async/timer.ts';
 import { type CliOptions, readCommandLine } from '../interfaces/terminal/command-line.ts';
 import { completeNames } from '../interfaces/terminal/completion/names.ts';
 import { createTerminalSurface } from '../interfaces/terminal/terminal-surface.ts';
@@ -26,7 +27,7 @@ export async function runCompletion(
     redraws: false,
     write: () => undefined,
   });
-  const signal = AbortSignal.timeout(timeoutMs);
+  const signal = timeoutSignal(timeoutMs);
   const runner = await untilAborted(startTerminal({ ...options, loaded }, silent), signal);
   try {
     await runner.ready(signal);

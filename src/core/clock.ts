@@ -1,5 +1,7 @@
 /** The source of time, which is injected so that tests can control it. */
 
+import type { StartTimer } from './async/timer.ts';
+
 export interface Clock {
   /** Milliseconds since 1970, for display and storage. This clock can jump. */
   now(): number;
@@ -7,16 +9,8 @@ export interface Clock {
   monotonic(): number;
   /** Resolves after this many milliseconds, or rejects with the signal's reason. */
   sleep(milliseconds: number, signal?: AbortSignal): Promise<void>;
-  /** Times the deadlines of an operation's steps. Default: `startSystemTimer`. */
+  /** Replaces the usual timer for an operation's steps, so that a fast clock can shorten their long waits. */
   readonly startTimer?: StartTimer | undefined;
-}
-
-/** Calls `expire` after this many milliseconds, without keeping the process alive. Returns a function that cancels it. */
-export type StartTimer = (milliseconds: number, expire: () => void) => () => void;
-
-export function startSystemTimer(milliseconds: number, expire: () => void): () => void {
-  const timer = setTimeout(expire, milliseconds).unref();
-  return () => clearTimeout(timer);
 }
 
 /** The abort reason for a wait that is no longer needed. It is shared, because a new one would capture a stack trace. */

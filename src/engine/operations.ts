@@ -2,6 +2,7 @@
 
 import { type Call, within } from '../core/async/call.ts';
 import { retryWhileUnavailable } from '../core/async/retry.ts';
+import { timeoutSignal } from '../core/async/timer.ts';
 import { type Card, textWithCommands } from '../core/cards/card.ts';
 import { say, suggest } from '../core/cards/message.ts';
 import { fromStoredCard, type StoredCard, toStoredCard } from '../core/cards/stored-card.ts';
@@ -358,7 +359,7 @@ function unreadableJournal(problem: string): ChatelaineError {
 
 /** Returns a call for cleanup that has to run after everything else was aborted. */
 function withShortTimeout(call: Call): Call {
-  return { ...call, signal: AbortSignal.timeout(2000) };
+  return { ...call, signal: timeoutSignal(2000) };
 }
 
 /**

@@ -499,10 +499,10 @@ class OperationRun {
   }
 
   async #ifInterrupted(work: (call: Call) => Promise<void>): Promise<void> {
-    const { takesOver, clock, log } = this.#options;
+    const { takesOver, log } = this.#options;
     if (takesOver || this.#journal.entry.actor.id !== 'terminal' || !this.#shutdownCall.signal.aborted)
       return;
-    const { signal } = withDeadline(new AbortController().signal, 3_000, 'stopping', clock.startTimer);
+    const { signal } = withDeadline(new AbortController().signal, 3_000, 'stopping');
     await work({ ...this.#shutdownCall, signal }).catch((error: unknown) =>
       log.warn({ ...this.#fields(), reason: describeUnknown(error) }, 'interruption not saved'),
     );

@@ -4,6 +4,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { backoff } from '../core/async/backoff.ts';
 import { type Call, within } from '../core/async/call.ts';
 import { waitUntil } from '../core/async/poll.ts';
+import { timeoutSignal } from '../core/async/timer.ts';
 import type { Clock } from '../core/clock.ts';
 import {
   ignoreConflict,
@@ -74,5 +75,5 @@ function acquirer(
 
 /** Runs even if the call was aborted. A failure only makes the next writer wait. */
 async function release(leases: Leases, lease: Lease, call: Call): Promise<void> {
-  await leases.remove(lease, { ...call, signal: AbortSignal.timeout(releaseMs) }).catch(() => undefined);
+  await leases.remove(lease, { ...call, signal: timeoutSignal(releaseMs) }).catch(() => undefined);
 }

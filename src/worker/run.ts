@@ -1,6 +1,7 @@
 /** Runs one action of the worker, with the settings and parameters in its pod's environment. */
 
 import { z } from 'zod';
+import { timeoutSignal } from '../core/async/timer.ts';
 import { type Clock, systemClock } from '../core/clock.ts';
 import { VaultMount, VaultPath } from '../core/names/names.ts';
 import { describeWorkerFailure } from '../core/ports/worker.ts';
@@ -55,7 +56,7 @@ export async function runWorker({
   const result: WorkerResult =
     action === undefined || settings === undefined
       ? { failure: 'invalid-request' }
-      : await action(settings, env, AbortSignal.timeout(timeoutMs), clock);
+      : await action(settings, env, timeoutSignal(timeoutMs), clock);
   if (result.report !== undefined) report?.(result.report);
   const { subject = 'The worker', failure } = result;
   print(

@@ -11,7 +11,8 @@ import { type Bot, startBot } from '../../src/app.ts';
 import type { Clock } from '../../src/core/clock.ts';
 import { createLog, type Log, silentLog } from '../../src/core/log.ts';
 import { readConfiguration } from '../../src/setup/config/load.ts';
-import { fastClock } from './fast-clock.ts';
+import { fastClock, simulateDeadlines } from './fast-clock.ts';
+import { pauseProcess } from './pause-process.ts';
 import { waitFor } from './until.ts';
 
 /** A running bot with its mock servers. They communicate over real sockets. */
@@ -41,6 +42,9 @@ export interface BotWorldOptions extends WorldOptions {
   readonly outOfOrder?: (world: World) => void;
 }
 
+/** If set, the process pauses at every nth request to a world's mocks, to show which tests depend on real time. */
+const pauseEvery = Number(process.env['PAUSE_EVERY'] ?? 0);
+
 /** Starts the mock servers and the bot, with short timings and no pause between rotations. `close` stops everything. */
 export function startBotWorld(options: BotWorldOptions = {}): Promise<BotWorld> {
   return startBotWith(startWorld, options);
@@ -51,6 +55,7 @@ export async function startBotWith<Servers extends World>(
   startServers: (options: WorldOptions) => Promise<Servers>,
   options: BotWorldOptions,
 ): Promise<Servers & BotWorld> {
+  simulateDeadlines();
   const transcript: Received[] = [];
   const world = await startServers({
     rateLimits: false,
@@ -60,6 +65,7 @@ export async function startBotWith<Servers extends World>(
     git: { pollSeconds: 1, ...options.git },
     record: (received) => {
       transcript.push(received);
+      if (pauseEvery > 0 && transcript.length % pauseEvery === 0) pauseProcess(2_500);
       options.record?.(received);
     },
     configuration: {

@@ -1,6 +1,7 @@
 /** Simulated time. It counts timer ticks instead of elapsed time, so a process that is starved of CPU misses no deadline. */
 
-import type { Clock, StartTimer } from '../../src/core/clock.ts';
+import { replaceTimer, type StartTimer } from '../../src/core/async/timer.ts';
+import type { Clock } from '../../src/core/clock.ts';
 
 /** Real milliseconds between ticks, on an idle machine. */
 const tick = 5;
@@ -20,6 +21,14 @@ function startTimer(milliseconds: number, expire: () => void): () => void {
   const together = timers.get(due) ?? new Set();
   timers.set(due, together.add(expire));
   return () => void together.delete(expire);
+}
+
+/**
+ * Puts the source's deadlines on simulated time, for the whole process. Importing this file must not do that, because
+ * the benchmarks, the explorer and the tests on real servers import it too.
+ */
+export function simulateDeadlines(): void {
+  replaceTimer(startTimer);
 }
 
 /** Like `AbortSignal.timeout`, in simulated time. */

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
+import { timeoutSignal } from '../../core/async/timer.ts';
 import { listAll } from '../clients/kubernetes/list.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
 import type { SecretIndex } from '../external-secrets/secret-index.ts';
@@ -36,7 +37,7 @@ const Namespaced = z.object({ metadata: z.object({ namespace: z.string() }) });
  */
 export function createClusterObjects(send: Send, cache: ClusterCache, secrets: SecretIndex): ClusterObjects {
   const waitForCaches = async ({ signal }: Call): Promise<void> => {
-    await cache.ready(AbortSignal.any([signal, AbortSignal.timeout(cacheTimeoutMs)])).catch(() => undefined);
+    await cache.ready(AbortSignal.any([signal, timeoutSignal(cacheTimeoutMs)])).catch(() => undefined);
     signal.throwIfAborted();
   };
   return {

@@ -1,5 +1,6 @@
 /** Tracks whether the cluster lacks a usable External Secrets, so that the bot can run without it. */
 
+import { timeoutSignal } from '../../core/async/timer.ts';
 import { errorBeforeChange } from '../../core/errors.ts';
 import type { UnsupportedSync } from '../../core/ports/cluster.ts';
 import { createApi } from '../clients/kubernetes/api.ts';
@@ -36,7 +37,7 @@ export class SupportWatch {
   async check(): Promise<void> {
     if (this.#isChecking || !this.#isRefused()) return;
     this.#isChecking = true;
-    const call = { signal: AbortSignal.timeout(discoveryTimeoutMs), requestId: 'cache' };
+    const call = { signal: timeoutSignal(discoveryTimeoutMs), requestId: 'cache' };
     this.#found = await findUnsupportedSync(createApi(this.#send), call).catch(() => this.#found);
     this.#isChecking = false;
   }

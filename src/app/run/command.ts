@@ -3,6 +3,7 @@
 import { commands } from '../../../commands/index.ts';
 import { startTerminal } from '../../app.ts';
 import type { ValueFiles } from '../../changes/entry/terminal.ts';
+import { timeoutSignal } from '../../core/async/timer.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { systemClock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
@@ -183,7 +184,7 @@ async function runCommand(
   try {
     // Continue even if the caches didn't fill: each command reports an unreachable cluster itself, and `vault status`
     // works without the cluster.
-    const loading = runner.ready(AbortSignal.any([signal, AbortSignal.timeout(readyTimeoutMs)]));
+    const loading = runner.ready(AbortSignal.any([signal, timeoutSignal(readyTimeoutMs)]));
     const progress = openProgress(terminal.writeError, process.stderr.isTTY);
     await progress.whileLoading(loading.catch(() => undefined));
     return await runCli(

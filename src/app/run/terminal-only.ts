@@ -3,6 +3,7 @@
 import { commands } from '../../../commands/index.ts';
 import { trustSystemCas } from '../../adapters/clients/tls.ts';
 import { startTerminal } from '../../app.ts';
+import { timeoutSignal } from '../../core/async/timer.ts';
 import { systemClock } from '../../core/clock.ts';
 import type { TerminalSession } from '../../features/feature.ts';
 import type { CliOptions } from '../../interfaces/terminal/command-line.ts';
@@ -152,7 +153,7 @@ async function serveAgent({ config, words }: CliOptions): Promise<number> {
     version,
     async connect(surface) {
       const runner = await startTerminal({ loaded, ...startOptions() }, surface, 'agent');
-      await runner.ready(AbortSignal.timeout(readyTimeoutMs)).catch(() => undefined);
+      await runner.ready(timeoutSignal(readyTimeoutMs)).catch(() => undefined);
       return runner;
     },
   });

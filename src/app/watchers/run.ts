@@ -1,5 +1,6 @@
 /** Runs the background tasks, and the election of the bot pod that leads them. */
 
+import { timeoutSignal } from '../../core/async/timer.ts';
 import { type DailyHours, isWithin } from '../../core/time.ts';
 import { Leadership, type LeadershipOptions, type Role } from '../../engine/leader-election.ts';
 import { everyWhileLeading, type Loop, supervise } from '../../engine/loops.ts';
@@ -54,11 +55,11 @@ export function startWatch(options: WatchOptions): Watch {
     readings: () => Object.assign({}, ...watching.map((each) => each.readings?.())) as Readings,
     async close() {
       await loops.close();
-      await Promise.all(watching.map(async (each) => each.flush?.(AbortSignal.timeout(closeTimeoutMs))));
+      await Promise.all(watching.map(async (each) => each.flush?.(timeoutSignal(closeTimeoutMs))));
       // Give up the leadership only after flushing. Only this pod knows which messages it has posted, so it must save
       // them before the next leader takes over.
       await electionLoops.close();
-      await leadership.stepDown(AbortSignal.timeout(closeTimeoutMs));
+      await leadership.stepDown(timeoutSignal(closeTimeoutMs));
     },
   };
 }

@@ -10,6 +10,7 @@ import { possiblePaths } from '../../adapters/external-secrets/key-paths.ts';
 import type { SecretSource, WriteLine } from '../../changes/entry/line.ts';
 import type { Call } from '../../core/async/call.ts';
 import { untilAborted } from '../../core/async/promises.ts';
+import { timeoutSignal } from '../../core/async/timer.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { silentLog } from '../../core/log.ts';
 import { oneLine } from '../../core/sanitize.ts';
@@ -122,7 +123,7 @@ export function openOwnCluster(options: ClusterOptions, call: Call): OwnCluster 
     async readers({ mount, writes }) {
       await logIn();
       // A person shouldn't wait long for a list that the write doesn't need.
-      const signal = AbortSignal.any([call.signal, AbortSignal.timeout(10_000)]);
+      const signal = AbortSignal.any([call.signal, timeoutSignal(10_000)]);
       const { items } = await listAll(send, 'ExternalSecret', readExternalSecret, { ...call, signal });
       const namespacesOf = (path: string): readonly string[] =>
         items

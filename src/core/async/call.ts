@@ -1,9 +1,9 @@
 /** The context of a call to another system, with its deadline. */
 
 import { say, suggest } from '../cards/message.ts';
-import { type StartTimer, startSystemTimer } from '../clock.ts';
 import { ChatelaineError } from '../errors.ts';
 import type { Actor } from '../names/names.ts';
+import { type StartTimer, startTimer } from './timer.ts';
 
 /**
  * Returns a signal that aborts with the given one, or with deadline-passed after this many milliseconds.
@@ -13,10 +13,10 @@ export function withDeadline(
   signal: AbortSignal,
   milliseconds: number,
   activity: string,
-  startTimer: StartTimer = startSystemTimer,
+  start: StartTimer = startTimer,
 ): { readonly signal: AbortSignal; readonly clear: () => void } {
   const controller = new AbortController();
-  const clear = startTimer(milliseconds, () => {
+  const clear = start(milliseconds, () => {
     controller.abort(
       new ChatelaineError({
         code: 'deadline-passed',

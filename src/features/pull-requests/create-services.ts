@@ -1,5 +1,6 @@
 /** Creates the services for pull requests from the configuration. */
 
+import { timeoutSignal } from '../../core/async/timer.ts';
 import { defaultSecretPath, fillSecretPath } from '../../core/names/path-templates.ts';
 import { defaultView, type ViewName } from '../../core/ports/fleet.ts';
 import { gitopsOf, layoutOf } from '../../setup/config/fleet-layout.ts';
@@ -73,7 +74,7 @@ export function createManifestServices(
   return {
     manifests: createManifests(settings, (kind) =>
       clusterOf(focus, view).schemaOf(kind, {
-        signal: AbortSignal.timeout(schemaTimeoutMs),
+        signal: timeoutSignal(schemaTimeoutMs),
         requestId: 'schema',
       }),
     ),

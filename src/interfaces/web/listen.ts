@@ -2,6 +2,7 @@
 
 import type { Server } from 'node:http';
 import { connect } from 'node:net';
+import { startTimer } from '../../core/async/timer.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 
 export function closeServer(server: Server): Promise<void> {
@@ -44,13 +45,14 @@ const connectTimeoutMs = 2_000;
 /** Whether any process is listening on a local port. It connects without sending data. */
 export function isListening(port: number, signal: AbortSignal): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect({ host: '127.0.0.1', port, signal, timeout: connectTimeoutMs });
+    const socket = connect({ host: '127.0.0.1', port, signal });
+    const cancelDeadline = startTimer(connectTimeoutMs, () => end(false));
     const end = (listens: boolean): void => {
+      cancelDeadline();
       socket.destroy();
       resolve(listens);
     };
     socket.once('connect', () => end(true));
-    socket.once('timeout', () => end(false));
     socket.once('error', () => end(false));
   });
 }

@@ -4,6 +4,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { LRUCache } from 'lru-cache';
 import type { Call } from '../../core/async/call.ts';
+import { startTimer } from '../../core/async/timer.ts';
 import { findShellCommands } from '../../core/cards/card.ts';
 import { type CommandNames, renameCommands } from '../../core/cards/command-names.ts';
 import { type KnownProduct, renderShellCommands } from '../../core/cards/commands.ts';
@@ -285,12 +286,12 @@ const closeTimeoutMs = 8_000;
 
 function closeServer(server: Server, stop: AbortController): Promise<void> {
   return new Promise((resolve) => {
-    const deadline = setTimeout(() => {
+    const cancelDeadline = startTimer(closeTimeoutMs, () => {
       stop.abort(new Error('stopping'));
       server.closeAllConnections();
-    }, closeTimeoutMs);
+    });
     server.close(() => {
-      clearTimeout(deadline);
+      cancelDeadline();
       resolve();
     });
     server.closeIdleConnections();

@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { ServerClock } from '../../../src/adapters/clients/kubernetes/server-clock.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { clock, openHarness } from '../../support/harness.ts';
+import { pauseProcess } from '../../support/pause-process.ts';
 import { until } from '../../support/until.ts';
 
 test('a step’s deadline passes by the engine’s clock, and not during a stall', async () => {
@@ -9,7 +10,7 @@ test('a step’s deadline passes by the engine’s clock, and not during a stall
   onTestFinished(() => operations.close());
   const aborted: boolean[] = [];
   cluster.awaitSync = async (_ticket, { signal }) => {
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 150);
+    pauseProcess(150);
     await clock.sleep(200);
     aborted.push(signal.aborted);
     await until('the deadline passes', () => signal.aborted);

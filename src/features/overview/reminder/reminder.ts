@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
+import { timeoutSignal } from '../../../core/async/timer.ts';
 import type { Card } from '../../../core/cards/card.ts';
 import { utcDate } from '../../../core/expiry-date.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
@@ -108,7 +109,7 @@ async function post(
     options.log.info({ count: open.length }, 'rotation reminders posted');
   } catch (error) {
     // Release the claim so that the reminder is retried, either by this process or by the next leader.
-    const releaseCall = { ...call, signal: AbortSignal.timeout(releaseTimeoutMs) };
+    const releaseCall = { ...call, signal: timeoutSignal(releaseTimeoutMs) };
     await reminders.change(claimed, lastSlot, releaseCall);
     throw error;
   }

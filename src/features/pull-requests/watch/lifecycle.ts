@@ -6,6 +6,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import { timeoutSignal } from '../../../core/async/timer.ts';
 import { describeUnknown, isKnownError } from '../../../core/errors.ts';
 import { start } from '../../../engine/start.ts';
 import type { StoredProposal } from '../../../workflows/proposals/proposal.ts';
@@ -129,7 +130,7 @@ async function startApply(
   };
   void start(request, applyType, stateAfterMerge(record, commit, context))
     .then(() => {
-      const signal = AbortSignal.timeout(proposalCheckTimeoutMs);
+      const signal = timeoutSignal(proposalCheckTimeoutMs);
       return gitops.proposals.forget(stored, { signal, requestId, actor });
     })
     .catch((error: unknown) => {

@@ -1,6 +1,7 @@
 /** The client for Slack's Web API, limited to the methods listed here. */
 
 import { WebClient, type WebClientOptions } from '@slack/web-api';
+import { timeoutSignal } from '../../../core/async/timer.ts';
 import { deadTokenCodes, toSlackError } from './errors.ts';
 
 export interface ClientOptions {
@@ -43,11 +44,12 @@ export function createSlackCall(options: ClientOptions): SlackCall {
  * limit on one method would delay all other methods.
  */
 export function clientOptions(options: Omit<ClientOptions, 'token'>): WebClientOptions {
+  const send: Fetch = options.fetch ?? globalThis.fetch;
   return {
     slackApiUrl: options.apiUrl,
-    fetch: options.fetch,
+    // web-api's own `timeout` option would bypass our timer.
+    fetch: (url, init) => send(url, { ...init, signal: timeoutSignal(options.timeoutMs) }),
     logger: options.logger,
-    timeout: options.timeoutMs,
     retryConfig: { retries: 0 },
     rejectRateLimitedCalls: true,
     // Threat: if a method name is a URL, that URL receives the token.

@@ -3,6 +3,7 @@
 import type { ModalView } from '@slack/types';
 import { z } from 'zod';
 import { untilAborted } from '../../../core/async/promises.ts';
+import { timeoutSignal } from '../../../core/async/timer.ts';
 import type { BotCommand } from '../../../core/cards/bot-command.ts';
 import { fieldsOf } from '../../dispatcher/arguments/fields.ts';
 import type { FormContent } from '../../dispatcher/command.ts';
@@ -68,7 +69,7 @@ export async function openForm(
   if (command.prepareForm !== undefined) await interaction.acknowledger.acknowledge();
   const loading = loadFormContent(context, interaction, ask);
   const placeholder = { notes: ['Loading…'], hidden: fieldsOf(command).map(({ key }) => key) };
-  const content = await untilAborted(loading, AbortSignal.timeout(contentWaitMs)).catch(() => placeholder);
+  const content = await untilAborted(loading, timeoutSignal(contentWaitMs)).catch(() => placeholder);
   try {
     const id = OpenedModal.safeParse(await showModal(context, interaction, modalOf(content))).data?.view.id;
     if (id === undefined) return;

@@ -1,6 +1,7 @@
 /** Shows a card privately to one user. */
 
 import { backoff } from '../../../core/async/backoff.ts';
+import { timeoutSignal } from '../../../core/async/timer.ts';
 import type { Card } from '../../../core/cards/card.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log.ts';
@@ -63,7 +64,7 @@ export function createNotifyPerson(options: {
         // Threat: `in_channel` would publish the command that the person typed along with the answer.
         body: JSON.stringify({ ...message, response_type: 'ephemeral', replace_original: replaces }),
         redirect: 'error',
-        signal: AbortSignal.timeout(responseTimeoutMs),
+        signal: timeoutSignal(responseTimeoutMs),
       })
       .catch(() => {
         throw new SlackError('unanswered', 'no_answer');

@@ -12,7 +12,7 @@ import { startVault, type VaultStandIn } from '../../../../playground/vault/stan
 import { accountOf } from '../../../../playground/world.ts';
 import { permissionNames } from '../../../../src/engine/permissions/permissions.ts';
 import { startReplicaOf } from '../../../support/bot-world.ts';
-import { fastClock } from '../../../support/fast-clock.ts';
+import { fastClock, simulateDeadlines } from '../../../support/fast-clock.ts';
 import { waitFor } from '../../../support/until.ts';
 import { contentsOf } from '../generate/contents.ts';
 import { databaseStore, vaultStore } from '../generate/objects.ts';
@@ -46,6 +46,7 @@ export function channelOf(namespace: string, appName: string): string {
 
 /** Vault has the homelabs' first paths, and the cluster only the stores. */
 export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
+  simulateDeadlines();
   const vault = await startVault({
     now: clock.now,
     replicas: 1,

@@ -4,6 +4,7 @@ import { afterEach, expect, it } from 'vitest';
 import { verifyRequestUrl } from '../../../../playground/slack/delivery.ts';
 import { channels, app as ids, people } from '../../../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../../../playground/slack/stand-in.ts';
+import { fastClock } from '../../../support/fast-clock.ts';
 
 const closing: (() => Promise<unknown>)[] = [];
 afterEach(async () => {
@@ -54,7 +55,7 @@ it('signs requests so that a receiver with another secret or date rejects them',
 
 it('verifies a request URL as Slack does when it is set', async () => {
   const { requestUrl } = await start();
-  expect(await verifyRequestUrl({ requestUrl, signingSecret: ids.signingSecret })).toEqual({
+  expect(await verifyRequestUrl({ requestUrl, signingSecret: ids.signingSecret }, fastClock(1))).toEqual({
     challenge: true,
     sslCheck: true,
   });

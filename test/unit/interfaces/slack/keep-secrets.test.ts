@@ -111,7 +111,13 @@ test('a response URL that isn’t Slack’s is not used, and the person is answe
     trigger_id: '1.2.3',
     response_url: 'http://127.0.0.1:9/commands/evil',
   };
-  await postSigned(http, { type: 'slash_commands', payload, limit: 3_000, twice: false });
+  await postSigned(http, {
+    type: 'slash_commands',
+    payload,
+    limit: 3_000,
+    clock: fastClock(1),
+    twice: false,
+  });
   await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 1, 'the answer');
   expect(slack.conversation(robin.user, robin.channel)[0]?.ephemeral).toBe(true);
   expect(asked.some((url) => url.endsWith('/chat.postEphemeral'))).toBe(true);

@@ -1,6 +1,7 @@
 /** Holds an approved merge until Vault is available, and has the values that people must enter. */
 
 import { findWaitingRequests } from '../../../../changes/entry/waiting-requests.ts';
+import { timeoutSignal } from '../../../../core/async/timer.ts';
 import { describeUnknown, isTransient } from '../../../../core/errors.ts';
 import type { CommitId, KeyName } from '../../../../core/names/names.ts';
 import { type ApplyDelay, overdueDelay, overdueMs } from '../../../../core/ports/deployer.ts';
@@ -138,7 +139,7 @@ async function deploy(context: PhaseContext, commit: CommitId): Promise<void> {
   const { record } = context.stored;
   // The request outlasts this check, so it needs its own deadline.
   const call = {
-    signal: AbortSignal.timeout(context.applyMs),
+    signal: timeoutSignal(context.applyMs),
     requestId: record.requestId,
     actor: record.actor,
   };

@@ -3,6 +3,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { pastLeaksOf } from '../../../../../src/changes/leaks/reopen.ts';
+import { replaceTimer } from '../../../../../src/core/async/timer.ts';
 import { silentLog } from '../../../../../src/core/log.ts';
 import { SecretValue } from '../../../../../src/core/secret-value.ts';
 import { Aftermath } from '../../../../../src/features/alerts/data/aftermath.ts';
@@ -15,6 +16,7 @@ import { dataRecord, findOpenLoss, updateData } from '../../../../../src/workflo
 import { startDueRotations } from '../../../../../src/workflows/rotation/schedule/schedule.ts';
 import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
 import { fault } from '../../../../support/fake-vault.ts';
+import { simulateDeadlines } from '../../../../support/fast-clock.ts';
 import { canary, clock, nightContext, openHarness, shownText } from '../../../../support/harness.ts';
 import { inSlack } from '../../../../support/in-slack.ts';
 import { wordsOf } from '../../../../support/read-card.ts';
@@ -574,7 +576,11 @@ test('a check for leaks that runs out of time continues where it stopped', async
     throw signal.reason;
   };
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  onTestFinished(() => void vi.useRealTimers());
+  replaceTimer(undefined);
+  onTestFinished(() => {
+    vi.useRealTimers();
+    simulateDeadlines();
+  });
   await t.check();
   expect(t.isOpen()).toBe(true);
   first = undefined;

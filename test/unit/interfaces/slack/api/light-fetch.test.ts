@@ -7,6 +7,8 @@ import { silentLog } from '../../../../../src/core/log.ts';
 import { createSlackCall } from '../../../../../src/interfaces/slack/api/client.ts';
 import { lightFetch } from '../../../../../src/interfaces/slack/api/light-fetch.ts';
 import { createBoltLogger } from '../../../../../src/interfaces/slack/receive/bolt-logger.ts';
+import { fastClock } from '../../../../support/fast-clock.ts';
+import { pauseProcess } from '../../../../support/pause-process.ts';
 
 function callAt(port: number, timeoutMs = 10_000): Promise<unknown> {
   const options = { token: 'xoxb-1', fetch: lightFetch, logger: createBoltLogger(silentLog), timeoutMs };
@@ -45,4 +47,12 @@ test.each<[string, RequestListener]>([
   ['never starts', () => undefined],
 ])('a response that %s counts as unanswered', async (_, listener) => {
   await expect(callAt(await serve(listener), 200)).rejects.toMatchObject({ kind: 'unanswered' });
+});
+
+test('a pause of the test process doesn’t use up the timeout', async () => {
+  const port = await serve((_, response) => {
+    pauseProcess(550);
+    fastClock(1).startTimer(10, () => void response.end('{"ok":true}'));
+  });
+  await expect(callAt(port, 500)).resolves.toMatchObject({ ok: true });
 });

@@ -22,7 +22,7 @@ import { installWorker } from './kubernetes/worker/install.ts';
 import type { SlackClock } from './slack/clock.ts';
 import { app, type SlackSeed } from './slack/seed.ts';
 import { type SlackStandIn, startSlack } from './slack/stand-in.ts';
-import type { Release } from './vault/replicas.ts';
+import type { Release } from './vault/release.ts';
 import { homelab, type VaultSeed } from './vault/seed.ts';
 import { startVault, type VaultStandIn } from './vault/stand-in.ts';
 import { waitFor } from './wait-for.ts';

@@ -1,7 +1,16 @@
 /** Handles the login and token endpoints of the mock Vault. */
 
 import type { Reply } from '../http-stand-in.ts';
-import { noContent, refuse, secondsOf, unknownToken, type VaultRequest, withData } from './http.ts';
+import {
+  deniedByPolicy,
+  multiError,
+  noContent,
+  refuse,
+  secondsOf,
+  unknownToken,
+  type VaultRequest,
+  withData,
+} from './http.ts';
 import { type Token, Tokens } from './tokens.ts';
 
 /** A role of the Kubernetes auth method, as created by setup.sh. */
@@ -24,11 +33,14 @@ export interface Auth {
   readonly tokens: Tokens;
   readonly roles: Map<string, KubernetesRole>;
   readonly reviewToken: ReviewToken;
+  readonly reviewsRenewals: () => boolean;
 }
+
+const loginPath = 'auth/kubernetes/login';
 
 /** Answers POST auth/kubernetes/login. */
 export async function handleLogin(
-  { tokens, roles, reviewToken }: Auth,
+  { tokens, roles, reviewToken, reviewsRenewals }: Auth,
   { body }: VaultRequest,
 ): Promise<Reply> {
   const { role: roleName, jwt } = body;
@@ -48,14 +60,16 @@ export async function handleLogin(
     ttl: role.ttl,
     maxTtl: role.maxTtl,
     displayName: `kubernetes-${namespace}-${name}`,
-    path: 'auth/kubernetes/login',
+    path: loginPath,
+    ...(reviewsRenewals() && { jwt }),
     meta: { role: roleName, service_account_name: name, service_account_namespace: namespace },
   });
   return withData(null, 200, { auth: authOf(token, role.ttl) });
 }
 
 /** Answers auth/token/lookup-self, renew-self and revoke-self. The policy was already checked. */
-export function handleToken(tokens: Tokens, { path, body, token }: VaultRequest): Reply {
+export async function handleToken(auth: Auth, { path, body, token }: VaultRequest): Promise<Reply> {
+  const { tokens } = auth;
   if (token === undefined) return unknownToken();
   if (path === 'auth/token/lookup-self') return withData(describe(token, tokens.left(token)));
   if (path === 'auth/token/revoke-self') {
@@ -63,7 +77,19 @@ export function handleToken(tokens: Tokens, { path, body, token }: VaultRequest)
     return noContent;
   }
   if (!token.renewable) return refuse(400, 'lease is not renewable');
-  return withData(null, 200, { auth: authOf(token, tokens.renew(token, secondsOf(body['increment']))) });
+  const refusal = await reviewRenewal(auth, token);
+  return (
+    refusal ?? withData(null, 200, { auth: authOf(token, tokens.renew(token, secondsOf(body['increment']))) })
+  );
+}
+
+async function reviewRenewal(
+  { reviewToken, reviewsRenewals }: Auth,
+  { path, jwt }: Token,
+): Promise<Reply | undefined> {
+  if (path !== loginPath || !reviewsRenewals()) return undefined;
+  if (jwt === undefined) return refuse(500, multiError('failed to fetch jwt during renewal'));
+  return (await reviewToken(jwt).catch(() => undefined)) === undefined ? deniedByPolicy() : undefined;
 }
 
 function authOf(token: Token, lives: number): object {

@@ -14,6 +14,8 @@ export interface VaultRequest {
   readonly body: Readonly<Record<string, unknown>>;
   readonly contentType: string;
   readonly token: Token | undefined;
+  /** The milliseconds in `X-Vault-Wrap-TTL`. */
+  readonly wrapTtl: number | undefined;
   /** The caller to show on the page: the actor named by the bot, or else the token's display name. */
   readonly who: string;
 }
@@ -37,6 +39,7 @@ export function readRequest(
     body,
     contentType: headers['content-type'] ?? '',
     token,
+    wrapTtl: secondsOf(headers['x-vault-wrap-ttl']),
     who: actorOf(headers, token),
   };
 }

@@ -46,16 +46,17 @@ const answers: Readonly<Record<string, Answer>> = {
   'delete write': (store, request) => markVersions(store, request, 'deleted'),
   'undelete write': (store, request) => markVersions(store, request, 'undeleted'),
   'destroy write': (store, request) => markVersions(store, request, 'destroyed'),
-  'config read': ({ config }) =>
+  'config read': ({ config }, { product }) =>
     withData({
       cas_required: config.casRequired,
       delete_version_after: formatDuration(config.deleteVersionAfter),
       max_versions: config.maxVersions,
+      ...(product !== 'hashicorp' && { metadata_cas_required: config.metadataCasRequired ?? false }),
     }),
   'config write': writeConfig,
 };
 
-/** Responds as the KV v2 engine of OpenBao 2.4 was observed to. */
+/** Responds as OpenBao's KV v2 engine was observed to. */
 export function handleKv(store: KvStore, request: KvRequest): Reply {
   const answer = answers[`${request.kind} ${request.operation}`];
   if (answer === undefined) {
@@ -164,7 +165,10 @@ function readMetadata(store: KvStore, { secret, visibleUntil, product }: KvReque
   return withData({
     cas_required: entry.casRequired,
     created_time: timeOf(entry.createdAt),
-    ...(product !== 'hashicorp' && { current_metadata_version: entry.metadataVersion }),
+    ...(product !== 'hashicorp' && {
+      current_metadata_version: entry.metadataVersion,
+      metadata_cas_required: entry.metadataCasRequired ?? false,
+    }),
     current_version: newestVisibleVersion(entry, visibleUntil),
     custom_metadata: entry.custom ?? null,
     delete_version_after: formatDuration(entry.deleteVersionAfter),

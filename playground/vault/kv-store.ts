@@ -74,15 +74,17 @@ export class KvRefusal extends Error {
   }
 }
 
-/** The contents of one KV v2 mount, following the behaviour observed with OpenBao 2.4. */
+/** The contents of one KV v2 mount. */
 export class KvStore {
   readonly config: KvConfig = { maxVersions: 20, casRequired: true, deleteVersionAfter: 0 };
   readonly #entries = new Map<string, KvEntry>();
   readonly #listeners = new Set<(change: KvChange) => void>();
   readonly #now: () => number;
+  readonly #prefersPathLimit: () => boolean;
 
-  constructor(now: () => number) {
+  constructor(now: () => number, prefersPathLimit: () => boolean = () => false) {
     this.#now = now;
+    this.#prefersPathLimit = prefersPathLimit;
   }
 
   /** Calls the listener after each change. Returns a function that unsubscribes. */
@@ -174,12 +176,10 @@ export class KvStore {
     return settings.length === 0 ? undefined : from + Math.min(...settings);
   }
 
-  /**
-   * Drops versions beyond `max_versions`. The larger of the path's and the mount's setting applies (observed
-   * behaviour).
-   */
+  /** Drops the versions beyond `max_versions`. */
   #dropOld(entry: KvEntry): void {
-    const most = Math.max(entry.maxVersions, this.config.maxVersions) || defaultMaxVersions;
+    const mountLimit = entry.maxVersions > 0 && this.#prefersPathLimit() ? 0 : this.config.maxVersions;
+    const most = Math.max(entry.maxVersions, mountLimit) || defaultMaxVersions;
     const oldest = entry.current - most + 1;
     if (oldest <= 1) return;
     entry.oldest = oldest;

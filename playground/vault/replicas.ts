@@ -1,18 +1,10 @@
 /** Simulates sealing and leader election for the nodes of the mock Vault. */
 
 import { randomBytes, randomUUID } from 'node:crypto';
-import type { VaultProduct } from '../../src/core/cards/shell-command.ts';
+import { defaultRelease, omitsIsSelf, type Release } from './release.ts';
 
 const threshold = 3;
 const shares = 5;
-
-/** The server that the mock imitates. */
-export interface Release {
-  readonly product: VaultProduct;
-  readonly version: string;
-}
-
-const defaultRelease: Release = { product: 'openbao', version: '2.6.2' };
 
 /** One Vault node. Each node is sealed separately. */
 export interface ReplicaState {
@@ -26,7 +18,7 @@ export interface ReplicaState {
 
 /** Tracks which nodes are sealed and which is active. Raft only elects a leader if a majority is unsealed. */
 export class Replicas {
-  readonly release: Release;
+  release: Release;
   readonly all: readonly ReplicaState[];
   /** The unseal keys, which are generated at startup. */
   readonly unsealKeys: readonly string[];
@@ -149,11 +141,9 @@ export class Replicas {
   leader(name: string, standbyLag: number): object {
     const isSelf = this.#active === name;
     const address = this.#addressOf(this.#lastActive);
-    const { product, version } = this.release;
-    const omitsFalse = product === 'openbao' && version.localeCompare('2.6', 'en', { numeric: true }) >= 0;
     return {
       ha_enabled: true,
-      ...((isSelf || !omitsFalse) && { is_self: isSelf }),
+      ...((isSelf || !omitsIsSelf(this.release)) && { is_self: isSelf }),
       active_time: isSelf ? this.#activeSince.toISOString() : '0001-01-01T00:00:00Z',
       leader_address: address,
       leader_cluster_address: address.replace('http:', 'https:'),

@@ -21,7 +21,8 @@ import {
 import { handleKv } from './kv-handlers.ts';
 import { KvStore } from './kv-store.ts';
 import { capabilitiesOn, isAllowed, loadPolicies, type PolicyRule, parsePolicy } from './policy.ts';
-import { type Release, Replicas } from './replicas.ts';
+import { prefersPathLimit, type Release, reviewsRenewals } from './release.ts';
+import { Replicas } from './replicas.ts';
 import { type Token, Tokens } from './tokens.ts';
 
 interface ServerOptions {
@@ -81,11 +82,9 @@ export class VaultServer {
   ) {
     this.faults = faults;
     this.#now = now;
-    this.store = new KvStore(now);
-    this.mounts = new Map([
-      ['kv', this.store],
-      ...otherMounts.map((name) => [name, new KvStore(now)] as const),
-    ]);
+    const newStore = (): KvStore => new KvStore(now, () => prefersPathLimit(this.replicas.release));
+    this.store = newStore();
+    this.mounts = new Map([['kv', this.store], ...otherMounts.map((name) => [name, newStore()] as const)]);
     for (const [name, rules] of this.policies) {
       this.policies.set(name, [...rules, ...otherMounts.flatMap((mount) => rulesForMount(rules, mount))]);
     }
@@ -93,7 +92,12 @@ export class VaultServer {
     this.access = new AccessLogins(now);
     this.tokens = new Tokens(now);
     this.replicas = new Replicas(count, addressOf, release, clusterId);
-    this.#auth = { tokens: this.tokens, roles: new Map(roles), reviewToken };
+    this.#auth = {
+      tokens: this.tokens,
+      roles: new Map(roles),
+      reviewToken,
+      reviewsRenewals: () => reviewsRenewals(this.replicas.release),
+    };
     this.rootToken = this.tokens.create({ policies: ['root'], ttl: 0, displayName: 'root' }).id;
   }
 
@@ -148,13 +152,13 @@ export class VaultServer {
     return store !== undefined && store.entry(secret ?? '') === undefined ? 'create' : 'update';
   }
 
-  #answer(name: string, request: VaultRequest): Reply {
+  #answer(name: string, request: VaultRequest): Promise<Reply> | Reply {
     const { path, operation, body } = request;
     const store = this.#storeAt(path);
     if (store !== undefined) return this.#answerKv(store, name, request);
     const engine = [this.database, this.access].find((each) => each.answers(path));
     if (engine !== undefined) return engine.answer(request);
-    if (/^auth\/token\/(?:lookup|renew|revoke)-self$/.test(path)) return handleToken(this.tokens, request);
+    if (/^auth\/token\/(?:lookup|renew|revoke)-self$/.test(path)) return handleToken(this.#auth, request);
     if (path === 'auth/token/create' && operation === 'write') return this.#createToken(body);
     if (path === 'sys/capabilities-self' && operation === 'write') return this.#capabilities(request);
     if (path === 'sys/seal') return handleSeal(this.replicas, name);
@@ -210,9 +214,10 @@ export class VaultServer {
     store.write(secret, { data, cas: entry?.current ?? 0, who: 'somebody else' });
   }
 
-  #capabilities({ token, body }: VaultRequest): Reply {
+  #capabilities({ token, body, wrapTtl }: VaultRequest): Reply {
     const paths = Array.isArray(body['paths']) ? body['paths'].map(String) : [];
     if (token === undefined || paths.length === 0) return refuse(400, 'paths must be supplied');
+    if (wrapTtl !== undefined) return withData(null, 200, { wrap_info: { ttl: wrapTtl / 1000 } });
     const isRoot = token.policies.includes('root');
     const rules = this.#rulesOf(token);
     const on = (path: string): readonly string[] => (isRoot ? ['root'] : capabilitiesOn(rules, path));

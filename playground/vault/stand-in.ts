@@ -14,7 +14,7 @@ import type { DatabaseEngine } from './database-engine.ts';
 import type { VaultFaults } from './faults.ts';
 import { type VaultForSync, vaultForSync } from './for-sync.ts';
 import type { KvChange, KvStore, ReadSecret } from './kv-store.ts';
-import type { Release } from './replicas.ts';
+import type { Release } from './release.ts';
 import { seedStore, type VaultSeed } from './seed.ts';
 import { VaultServer } from './server.ts';
 
@@ -47,6 +47,8 @@ export interface VaultStandIn {
   expireTokens(): void;
   seal(replica: string): void;
   unseal(replica: string): void;
+  /** Switches all nodes to another release, and keeps the data and the tokens. */
+  upgrade(release: Release): void;
   /** Like `raft remove-peer`. */
   removePeer(replica: string): void;
   /** Returns the names of the sealed nodes. */
@@ -167,6 +169,9 @@ function handleOf(server: VaultServer): Omit<VaultStandIn, keyof Addresses> {
     expireTokens: () => server.tokens.expireAll(),
     seal: (name) => server.replicas.seal(name),
     unseal: (name) => server.replicas.unseal(name),
+    upgrade(release) {
+      server.replicas.release = release;
+    },
     removePeer: (name) => server.replicas.remove(name),
     sealed: () => server.replicas.all.filter(({ sealed }) => sealed).map(({ name }) => name),
     forSync: vaultForSync(server.mounts, server.database, () =>

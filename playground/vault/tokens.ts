@@ -10,6 +10,8 @@ export interface Token {
   /** The path that created the token, such as `auth/kubernetes/login`. */
   readonly path: string;
   readonly meta: Readonly<Record<string, string>> | null;
+  /** The ServiceAccount token of the login, if the release stores it. */
+  readonly jwt?: string;
   readonly createdAt: number;
   /** The lifetime in milliseconds. 0 means that the token never expires. */
   readonly ttl: number;
@@ -19,7 +21,7 @@ export interface Token {
   expiresAt: number;
 }
 
-type NewToken = Partial<Pick<Token, 'displayName' | 'path' | 'meta' | 'maxTtl' | 'renewable'>> & {
+type NewToken = Partial<Pick<Token, 'displayName' | 'path' | 'meta' | 'jwt' | 'maxTtl' | 'renewable'>> & {
   readonly policies: readonly string[];
   readonly ttl: number;
 };

@@ -79,13 +79,28 @@ const refused: readonly [what: string, method: string, path: string, body?: unkn
  * configures each.
  */
 describe.each([
-  ['OpenBao', 'dev'],
-  ['HashiCorp Vault', 'hashicorp'],
-] as const)('on %s', (name, vault) => {
+  ['OpenBao', 'dev', { prefersPathLimit: true, reviewsRenewals: true }],
+  ['HashiCorp Vault', 'hashicorp', { prefersPathLimit: false, reviewsRenewals: false }],
+] as const)('on %s', (name, vault, rules) => {
   const cluster = useClusterWith({ vault });
   let asRoot: VaultCall;
   let asBot: VaultCall;
   let server: ContractServer;
+
+  /** The token is bound to a Secret, as a pod's is to the pod. */
+  async function issueJwt() {
+    const { adminApi } = cluster();
+    const namespace = `/api/v1/namespaces/${bot.namespace}`;
+    await adminApi.need('POST', `${namespace}/secrets`, { metadata: { name: 'holder' } });
+    const spec = {
+      audiences: ['vault'],
+      boundObjectRef: { apiVersion: 'v1', kind: 'Secret', name: 'holder' },
+    };
+    const { status } = await adminApi.need('POST', `${namespace}/serviceaccounts/${bot.name}/token`, {
+      spec,
+    });
+    return { jwt: status.token, revoke: () => adminApi.need('DELETE', `${namespace}/secrets/holder`) };
+  }
 
   /** media/jellyfin with two live versions, home/gone with its only version deleted. */
   beforeAll(async () => {
@@ -93,7 +108,12 @@ describe.each([
     asRoot = vaultCall(address, rootToken);
     asBot = await vaultAsBot(cluster());
     const jwtOf = (account: string) => cluster().tokenOf({ ...bot, name: account }, 'vault');
-    server = { address, rootToken, jwts: { bot: await jwtOf(bot.name), other: await jwtOf('default') } };
+    server = {
+      address,
+      rootToken,
+      jwts: { bot: await jwtOf(bot.name), other: await jwtOf('default') },
+      issueJwt,
+    };
     for (const cas of [0, 1]) {
       await asRoot('POST', 'kv/data/media/jellyfin', {
         options: { cas },
@@ -250,5 +270,5 @@ describe.each([
 
   runAdapterContract(`a real ${name}`, () => server);
   // This runs last, because it leaves Vault sealed.
-  runVaultContract(`a real ${name}`, () => server);
+  runVaultContract(`a real ${name}`, () => server, rules);
 });

@@ -15,6 +15,7 @@ export interface Step {
   readonly ask: string;
   readonly body?: unknown;
   readonly contentType?: string;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly status: number;
   /** Matched against the body, which may have more fields. */
   readonly answer?: unknown;
@@ -426,16 +427,13 @@ const facts: readonly ContractCase[] = [
     ],
   },
   {
-    what: 'keeps as many versions as the mount says, though the path asks for fewer',
+    what: 'keeps as many versions as the path says, if the mount keeps fewer',
     steps: [
+      { as: 'root', ask: 'POST kv/config', body: { max_versions: 2 }, status: 204 },
       made,
-      { as: 'root', ask: 'PATCH kv/metadata/$p', body: { max_versions: 2 }, status: 204 },
+      { as: 'root', ask: 'PATCH kv/metadata/$p', body: { max_versions: 3 }, status: 204 },
       ...[1, 2, 3].map((cas): Step => ({ ask: 'PATCH kv/data/$p', body: write(cas), status: 200 })),
-      {
-        ask: 'GET kv/metadata/$p',
-        status: 200,
-        answer: { data: { max_versions: 2, oldest_version: 0, versions: { 1: { destroyed: false } } } },
-      },
+      { ask: 'GET kv/metadata/$p', status: 200, answer: { data: { oldest_version: 2 } } },
     ],
   },
   {
@@ -510,6 +508,18 @@ const tokens: readonly ContractCase[] = [
         body: {},
         status: 200,
         answer: { auth: { lease_duration: 900, renewable: true } },
+      },
+    ],
+  },
+  {
+    what: 'wraps a response, without a permission for that',
+    steps: [
+      {
+        ask: 'POST sys/capabilities-self',
+        body: { paths: ['sys/capabilities-self'] },
+        headers: { 'x-vault-wrap-ttl': '1s' },
+        status: 200,
+        answer: { data: null, wrap_info: { ttl: 1 } },
       },
     ],
   },
@@ -630,6 +640,40 @@ export const cases: readonly ContractCase[] = [
   ...access,
   ...server,
 ];
+
+/** The rules in which the releases differ. OpenBao 2.7.3 has both, and OpenBao 2.4.0 and HashiCorp Vault have neither. */
+export interface Rules {
+  readonly prefersPathLimit: boolean;
+  readonly reviewsRenewals: boolean;
+}
+
+export function casesFor({ prefersPathLimit }: Rules): readonly ContractCase[] {
+  return [
+    {
+      what: `applies the ${prefersPathLimit ? 'path’s' : 'mount’s'} limit if the path asks for fewer versions`,
+      steps: [
+        { as: 'root', ask: 'POST kv/config', body: { max_versions: 20 }, status: 204 },
+        made,
+        ...[1, 2].map((cas): Step => ({ ask: 'PATCH kv/data/$p', body: write(cas), status: 200 })),
+        { as: 'root', ask: 'PATCH kv/metadata/$p', body: { max_versions: 1 }, status: 204 },
+        { as: 'root', ask: 'GET kv/data/$p?version=1', status: 200 },
+        { ask: 'PATCH kv/data/$p', body: write(3), status: 200 },
+        {
+          ask: 'GET kv/metadata/$p',
+          status: 200,
+          answer: { data: { oldest_version: prefersPathLimit ? 4 : 0 } },
+        },
+        ...[1, 3].map(
+          (version): Step => ({
+            as: 'root',
+            ask: `GET kv/data/$p?version=${version}`,
+            status: prefersPathLimit ? 404 : 200,
+          }),
+        ),
+      ],
+    },
+  ];
+}
 
 /** Run last, once the server has been sealed. */
 export const sealedCases: readonly ContractCase[] = [

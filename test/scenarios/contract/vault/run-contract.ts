@@ -1,6 +1,15 @@
 import { Agent, request } from 'undici';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type ContractCase, cases, logins, type Step, sealedCases, type Who } from './cases.ts';
+import {
+  type ContractCase,
+  cases,
+  casesFor,
+  logins,
+  type Rules,
+  type Step,
+  sealedCases,
+  type Who,
+} from './cases.ts';
 
 /** A Vault to run the contract against: set up as manifests/vault/setup.sh does, and free to be sealed at the end. */
 export interface ContractServer {
@@ -8,6 +17,8 @@ export interface ContractServer {
   readonly rootToken: string;
   /** ServiceAccount tokens: the bot's, and one of an account that no role is bound to. */
   readonly jwts: { readonly bot: string; readonly other: string };
+  /** Issues another token for the bot's ServiceAccount, which the API server refuses after `revoke`. */
+  issueJwt(): Promise<{ readonly jwt: string; revoke(): Promise<unknown> }>;
 }
 
 interface Answer {
@@ -16,7 +27,7 @@ interface Answer {
 }
 
 /** Runs the contract against a server over raw HTTP, without any bot code. */
-export function runVaultContract(name: string, getServer: () => ContractServer): void {
+export function runVaultContract(name: string, getServer: () => ContractServer, rules: Rules): void {
   describe(name, () => {
     const agent = new Agent();
     const tokens = new Map<Who, string>();
@@ -34,6 +45,7 @@ export function runVaultContract(name: string, getServer: () => ContractServer):
         dispatcher: agent,
         headers: {
           'content-type': step.contentType ?? patchType,
+          ...step.headers,
           ...(token === undefined ? {} : { 'x-vault-token': token }),
         },
         ...(step.body === undefined ? {} : { body: JSON.stringify(step.body) }),
@@ -41,8 +53,8 @@ export function runVaultContract(name: string, getServer: () => ContractServer):
       return { status: answer.statusCode, text: await answer.body.text() };
     }
 
-    async function logIn(): Promise<string> {
-      const body = { role: 'chatelaine', jwt: getServer().jwts.bot };
+    async function logIn(jwt = getServer().jwts.bot): Promise<string> {
+      const body = { role: 'chatelaine', jwt };
       const { status, text } = await send('POST', 'auth/kubernetes/login', undefined, { body });
       expect(status, 'logging in as the bot').toBe(200);
       return (JSON.parse(text) as { auth: { client_token: string } }).auth.client_token;
@@ -67,7 +79,20 @@ export function runVaultContract(name: string, getServer: () => ContractServer):
     });
     afterAll(() => agent.close());
 
-    test.each(cases)('$what', play);
+    test.each([...cases, ...casesFor(rules)])('$what', play);
+
+    test(`${rules.reviewsRenewals ? 'refuses' : 'renews'} a login whose JWT was revoked, but still accepts its token`, async () => {
+      const { jwt, revoke } = await getServer().issueJwt();
+      const token = await logIn(jwt);
+      await revoke();
+      const body = { role: 'chatelaine', jwt };
+      await expect
+        .poll(async () => (await send('POST', 'auth/kubernetes/login', undefined, { body })).status)
+        .toBe(403);
+      const renewal = await send('POST', 'auth/token/renew-self', token, { body: {} });
+      expect(renewal.status, renewal.text).toBe(rules.reviewsRenewals ? 403 : 200);
+      expect((await send('GET', 'auth/token/lookup-self', token)).status).toBe(200);
+    });
 
     test.each(logins)('logs in with %s', async (_what, role, jwt, status, answer) => {
       const body = { role, jwt: jwt === 'garbage' ? 'garbage' : jwt && getServer().jwts[jwt] };

@@ -32,7 +32,7 @@ test('a node that is being unsealed reports its progress', async () => {
   await give(first);
   await give(second);
   const [, sealed] = await world.adapter.vault.replicas(call());
-  expect(sealed).toMatchObject({ state: 'sealed', unseal: { given: 2, needed: 3, of: 5 }, version: '2.6.2' });
+  expect(sealed).toMatchObject({ state: 'sealed', unseal: { given: 2, needed: 3, of: 5 }, version: '2.7.3' });
   expect(sealed?.clusterId).toBeUndefined();
   await give(third);
   expect(await states()).toEqual(['vault-0 active', 'vault-1 standby', 'vault-2 standby']);

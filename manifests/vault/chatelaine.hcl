@@ -61,7 +61,8 @@ path "sys/leases/lookup" {
   allowed_parameters = { "lease_id" = ["auth/lease/*"] }
 }
 
-# Lets `/vault doctor` find missing and excessive permissions. It covers only the bot's own token.
+# Lets `/vault doctor` find missing and excessive permissions. It covers only the bot's own token. If a renewal
+# fails, the bot also asks for a wrapped response here, to test Vault's storage.
 path "sys/capabilities-self" {
   capabilities = ["update"]
 }

@@ -2,11 +2,13 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Pool } from 'undici';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { storeWrappedResponse } from '../../src/adapters/clients/vault/auth.ts';
 import { connectVault, type VaultAdapter } from '../../src/adapters/clients/vault/connect.ts';
 import type { Call } from '../../src/core/async/call.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { KeyName, VaultMount, VaultPath } from '../../src/core/names/names.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
+import { connectTo } from '../../src/worker/vault-session.ts';
 import { examineAsBot } from './examine-as-bot.ts';
 import { bot } from './servers/cluster.ts';
 import { applyManifests } from './servers/manifests.ts';
@@ -157,12 +159,18 @@ describe('three Raft nodes', () => {
   test('all accept the bot’s logins and writes', async () => {
     const jwt = await cluster().tokenOf(bot, 'vault');
     for (const [index, { address }] of vault.replicas.entries()) {
-      const login = await vaultCall(address)('POST', 'auth/kubernetes/login', { role: 'chatelaine', jwt });
-      expect(login.status).toBe(200);
-      const call = vaultCall(address, login.body.auth.client_token);
+      const logIn = () => vaultCall(address)('POST', 'auth/kubernetes/login', { role: 'chatelaine', jwt });
+      // A standby reviews the JWT itself, and only loads the CA that setup.sh has just configured every 30 seconds
+      // (`runTLSConfigUpdater` in OpenBao's Kubernetes auth method). Until then, it can't verify the API server.
+      await expect.poll(async () => (await logIn()).status, { interval: 1_000 }).toBe(200);
+      const token = (await logIn()).body.auth.client_token;
+      const call = vaultCall(address, token);
       const first = { options: { cas: 0 }, data: { password: 'x' } };
       expect((await call('POST', `kv/data/raft/at-${index}`, first)).status).toBe(200);
       expect((await call('GET', `kv/data/raft/at-${index}`)).status).toBe(403);
+      const connection = connectTo({ address });
+      expect(await storeWrappedResponse(connection, token, AbortSignal.timeout(20_000))).toBe(true);
+      await connection.transport.close();
     }
   });
 });

@@ -12,7 +12,7 @@ import {
   updateInfo,
 } from './errors.ts';
 import { apiPath, sendRequest, type VaultConnection } from './request.ts';
-import { AuthResponse, Renewal, TokenLookup } from './schemas.ts';
+import { AuthResponse, Renewal, TokenLookup, Wrapped } from './schemas.ts';
 
 export type VaultAuth =
   | {
@@ -61,6 +61,24 @@ export async function lookUpToken(
     ttl: ttl > 0 || typeof ends !== 'string' ? ttl * 1000 : 1000,
     renewable,
   };
+}
+
+/**
+ * Asks for a wrapped response, which Vault has to store, and returns whether it did. The response holds nothing secret,
+ * and expires after a second. Safe to repeat.
+ *
+ * A standby of OpenBao 2.7.3 doesn't forward such a request under `auth/token`, and fails it.
+ */
+export async function storeWrappedResponse(
+  connection: VaultConnection,
+  token: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const info = queryInfo('update', 'sys/capabilities-self', 'testing Vault’s storage');
+  const headers = { 'x-vault-token': token, 'x-vault-wrap-ttl': '1s' };
+  const request = { method: 'POST', path: info.path, headers, json: { paths: [info.path] } } as const;
+  const response = await sendRequest(connection, info, request, signal);
+  return response.status === 200 && Wrapped.safeParse(response.body).success;
 }
 
 /** Revokes the token in `headers`. Never throws: if revocation fails, the token expires on its own. */
@@ -185,6 +203,9 @@ function refusedAuth(
 /**
  * Returns undefined if Vault refuses: the token was revoked, has reached its maximum TTL, or lacks permission to
  * renew itself. Safe to repeat.
+ *
+ * OpenBao 2.6.4 and 2.7.1 also review the login's JWT at the API server (GHSA-gf3j-hm38-jhh5). They refuse once that JWT
+ * has expired, and answer 500 for a token from before the upgrade, which has none stored.
  */
 export async function renewToken(
   connection: VaultConnection,

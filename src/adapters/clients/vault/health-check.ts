@@ -106,10 +106,31 @@ export class HealthCheck {
       // A second attempt keeps a single lost connection from being shown as an outage.
       probe.result = await session.probe(signal).catch(() => session.probe(signal));
     });
-    if (notStored !== undefined) return this.#explain(notStored, 'writes-failing');
+    if (notStored !== undefined || probe.result === 'outdated')
+      return this.#logInAgain(notStored, loginCause);
     if (probe.result !== 'refused' && (!testsLogin || session.loggedInAt >= began)) return undefined;
     const refused = await this.#errorOf((signal) => this.#logIn(signal));
     return refused && this.#explain(refused, loginCause, probe.result === 'stored');
+  }
+
+  /**
+   * A renewal may depend on the login that made the token, and on the API server. So storage is only blamed if a new login
+   * fails too, and so does a write that needs neither.
+   */
+  async #logInAgain(
+    notRenewed: Failure | undefined,
+    loginCause: VaultFault['cause'],
+  ): Promise<VaultFault | undefined> {
+    const { session, auth } = this.#options;
+    if (notRenewed?.status === 429) return this.#explain(notRenewed, 'writes-failing');
+    const [refused, hasStored] = await Promise.all([
+      this.#errorOf((signal) => session.logInAgain(signal)),
+      this.#limited((signal) => session.probeStorage(signal)).catch(() => false),
+    ]);
+    // The other methods only look up a token, which stores nothing.
+    if (refused === undefined && (hasStored || auth.kind === 'kubernetes')) return undefined;
+    if (notRenewed !== undefined && !hasStored) return this.#explain(notRenewed, 'writes-failing');
+    return refused && this.#explain(refused, loginCause, hasStored);
   }
 
   async #logIn(signal: AbortSignal): Promise<void> {

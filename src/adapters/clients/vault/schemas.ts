@@ -50,6 +50,7 @@ export const Metadata = z.object({
     oldest_version: z.int().nonnegative(),
     max_versions: z.int().nonnegative(),
     cas_required: z.boolean(),
+    metadata_cas_required: z.boolean().catch(false),
     created_time: z.string().max(60).optional(),
     updated_time: z.string(),
     versions: z.record(z.string().regex(/^\d{1,9}$/), VersionMetadata),
@@ -58,6 +59,10 @@ export const Metadata = z.object({
 });
 
 export type Metadata = z.infer<typeof Metadata>;
+
+export const Wrapped = z.object({ wrap_info: z.object({ ttl: z.number() }) });
+
+export const EmptyResponse = z.object({ data: z.null(), warnings: z.null() });
 
 export const Subkeys = z.object({ data: z.object({ subkeys: z.record(z.string(), z.unknown()) }) });
 

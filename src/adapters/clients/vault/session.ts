@@ -18,6 +18,7 @@ import {
   type OwnToken,
   renewToken,
   revokeToken,
+  storeWrappedResponse,
   type VaultAuth,
 } from './auth.ts';
 import type { VaultConnection } from './request.ts';
@@ -28,6 +29,9 @@ const failureCacheMs = 1_000;
 const authBackoff: Backoff = { initialMs: 1_000, maxMs: 60_000, jitter: [0.75, 1.25] };
 
 const minSleepMs = 1_000;
+
+/** The kubelet replaces a ServiceAccount token two minutes or more before it expires, so it outlasts a login by this much. */
+const minJwtLifeMs = 60_000;
 
 /**
  * The longest single sleep. setTimeout fires at once for a delay above 2^31-1 ms, so without this cap a token with a
@@ -117,20 +121,33 @@ export class Session {
     return this.#loggedInAt;
   }
 
+  /** Replaces the token, although it may still work. Throws if the login fails, and then keeps the token. */
+  async logInAgain(signal: AbortSignal): Promise<void> {
+    await untilAborted(this.#logInOnce(), signal);
+  }
+
   /**
    * Makes Vault store something, by renewing the token. Only looks up a token that can't be renewed, or that is a
-   * person's. Throws unless Vault answers.
+   * person's. `outdated` means that the token works, but only a new one can be renewed. Throws unless Vault answers.
    */
-  async probe(signal: AbortSignal): Promise<'stored' | 'read' | 'refused'> {
+  async probe(signal: AbortSignal): Promise<'stored' | 'read' | 'outdated' | 'refused'> {
     const issued = this.#activeToken();
     if (issued === undefined) return 'refused';
     const mayRenew = issued.renewable && this.#auth.kind !== 'own-token' && this.#notRenewed !== issued;
     if (mayRenew && (await renewToken(this.#connection, issued, signal)) !== undefined) return 'stored';
     this.#notRenewed = issued;
-    if ((await lookUpToken(this.#connection, issued.token, signal)) !== undefined) return 'read';
+    if ((await lookUpToken(this.#connection, issued.token, signal)) !== undefined)
+      return mayRenew && this.#mayHaveExpiredJwt() ? 'outdated' : 'read';
     // The next request logs in again.
     if (this.#issued === issued) this.#issued = undefined;
     return 'refused';
+  }
+
+  /** Makes Vault store something without involving the auth method. Returns whether it did. */
+  async probeStorage(signal: AbortSignal): Promise<boolean> {
+    const issued = this.#activeToken();
+    if (issued === undefined || this.#auth.kind === 'own-token') return false;
+    return storeWrappedResponse(this.#connection, issued.token, signal);
   }
 
   /** Stops renewing, and revokes the token if the session logged in to get it. */
@@ -142,6 +159,11 @@ export class Session {
     this.#issued = undefined;
     if (token === undefined || this.#auth.kind !== 'kubernetes') return;
     await revokeToken(this.#connection, { 'x-vault-token': token });
+  }
+
+  #mayHaveExpiredJwt(): boolean {
+    const ageMs = this.#connection.clock.monotonic() - this.#loggedInAt;
+    return this.#auth.kind === 'kubernetes' && ageMs >= minJwtLifeMs;
   }
 
   #activeToken(): ActiveToken | undefined {
@@ -223,7 +245,7 @@ export class Session {
     }
   }
 
-  /** Renews the token. Logs in again if Vault refuses the renewal, or if the token is close to its maximum TTL. */
+  /** Renews the token. Logs in again if the renewal fails, or if the token is close to its maximum TTL. */
   async #renew(issued: IssuedToken): Promise<void> {
     const renewed = issued.renewable ? await this.#tryToRenew(issued) : undefined;
     if (renewed !== undefined) this.#store(renewed, await this.#fileState());
@@ -236,6 +258,8 @@ export class Session {
       return await renewToken(this.#connection, issued, this.#closing.signal);
     } catch (error) {
       this.#recordFailure(error, 'renewal of the login to Vault failed');
+      // A token from before an upgrade may never be renewable again. See `renewToken`.
+      if (this.#auth.kind === 'kubernetes' && isKnownError(error) && error.status === 500) return undefined;
       throw error;
     }
   }

@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
+import type { VaultStandInOptions } from '../../../../../playground/vault/stand-in.ts';
 import { connectVault } from '../../../../../src/adapters/clients/vault/connect.ts';
 import { silentLog } from '../../../../../src/core/log.ts';
 import { VaultPath } from '../../../../../src/core/names/names.ts';
@@ -25,8 +26,8 @@ afterEach(async () => {
   await world.close();
 });
 
-async function open() {
-  world = await openWorld({ vault: { clock } });
+async function open(standIn?: VaultStandInOptions) {
+  world = await openWorld({ standIn, vault: { clock } });
   return world.adapter.vault;
 }
 
@@ -88,6 +89,58 @@ test('a token that Vault no longer knows makes the probe test the login', async 
   expect((await vault.fault(call))?.cause).toBe('login-refused');
 });
 
+test('a token from before an upgrade is replaced, and storage isn’t blamed', async () => {
+  const vault = await open({ release: { product: 'openbao', version: '2.6.2' } });
+  await vault.fault(call);
+  world.standIn.upgrade({ product: 'openbao', version: '2.7.3' });
+  for (let probe = 0; probe < 3; probe += 1) {
+    skippedMs += 21_000;
+    expect(await vault.fault(call)).toBeUndefined();
+  }
+  expect(world.count('POST', '/login')).toBe(2);
+});
+
+test('a token whose JWT has expired is replaced, so that the probe stays a write', async () => {
+  let valid = 'jwt-of-the-bot';
+  const account = { namespace: 'chatelaine', name: 'chatelaine' };
+  const vault = await open({ reviewToken: async (jwt) => (jwt === valid ? account : undefined) });
+  await vault.fault(call);
+  valid = 'next-jwt-of-the-bot';
+  await writeFile(world.tokenFile, valid);
+  skippedMs += 120_000;
+  expect(await vault.fault(call)).toBeUndefined();
+  const renewals = world.count('POST', '/renew-self');
+  skippedMs += 21_000;
+  expect(await vault.fault(call)).toBeUndefined();
+  expect(world.count('POST', '/renew-self')).toBe(renewals + 1);
+});
+
+test('a policy that allows no renewal doesn’t cause a login for each probe', async () => {
+  const vault = await open();
+  await fetch(`${world.standIn.url}/v1/sys/policies/acl/chatelaine`, {
+    method: 'POST',
+    headers: { 'x-vault-token': world.standIn.rootToken },
+    body: JSON.stringify({ policy: 'path "auth/token/lookup-self" { capabilities = ["read"] }' }),
+  });
+  for (let probe = 0; probe < 6; probe += 1) {
+    expect(await vault.fault(call)).toBeUndefined();
+    skippedMs += 21_000;
+  }
+  expect(world.count('POST', '/login')).toBe(1);
+});
+
+test('an API server that hangs is a fault of the login', async () => {
+  const hang = Promise.withResolvers<undefined>();
+  let hangs = false;
+  const account = { namespace: 'chatelaine', name: 'chatelaine' };
+  const vault = await open({ reviewToken: async () => (hangs ? hang.promise : account) });
+  await vault.fault(call);
+  hangs = true;
+  skippedMs += 21_000;
+  expect((await vault.fault(call))?.cause).toBe('login-refused');
+  hang.resolve(undefined);
+});
+
 type Status = number | 'hangs' | 'page';
 
 test.each<[string, Status, Status]>([
@@ -101,8 +154,10 @@ test.each<[string, Status, Status]>([
 ])('the cause is %s if a write gets %s and a read %s', async (cause, write, read) => {
   await open();
   const auth = { client_token: 'token', lease_duration: 900, renewable: true };
-  server = createServer(({ url = '' }, response) => {
-    const status = url.endsWith('/login') ? 200 : url.endsWith('/renew-self') ? write : read;
+  let logins = 0;
+  server = createServer(({ url = '', method }, response) => {
+    const isFirstLogin = url.endsWith('/login') && (logins += 1) === 1;
+    const status = isFirstLogin ? 200 : method === 'POST' ? write : read;
     if (status === 'page') response.writeHead(502).end('<html>');
     else if (status !== 'hangs') response.writeHead(status).end(JSON.stringify({ auth, errors: ['failed'] }));
   });

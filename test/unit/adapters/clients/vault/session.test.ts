@@ -185,6 +185,17 @@ test('keeps a token whose renewal failed, and reports why', async () => {
   expect(logins()).toBe(1);
 });
 
+test('logs in again if an upgrade has made the token unrenewable', async () => {
+  await open({ standIn: { release: { product: 'openbao', version: '2.6.2' } } });
+  world.adapter.start();
+  await isLoggedIn();
+  await isAsleep();
+  world.standIn.upgrade({ product: 'openbao', version: '2.7.3' });
+  clock.advance(10 * minute);
+  await eventually(logins).toBe(2);
+  await eventually(() => world.adapter.vault.session().why).toBeUndefined();
+});
+
 test('logs in again when the token was revoked, and repeats the request', async () => {
   await open();
   await world.adapter.vault.metadata(jellyfin, call());

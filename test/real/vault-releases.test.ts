@@ -87,6 +87,25 @@ describe.each([
     return (await work).stdout;
   }
 
+  test('a change that a control group holds isn’t reported as done', async ({ skip }) => {
+    skip(product === 'hashicorp', 'only Vault Enterprise has control groups');
+    const held = VaultPath.parse('media/held');
+    await asRoot('POST', `kv/data/${held}`, { data: { key: 'old' } });
+    const { vault } = await connectAsBot(cluster);
+    const group =
+      'control_group = { factor "admins" { controlled_capabilities = ["update", "patch"], identity { group_names = ["admins"], approvals = 1 } } }';
+    const rule = (area: string) =>
+      `path "kv/${area}/*" {\ncapabilities = ["read", "update", "patch"]\n${group}\n}\n`;
+    const policy = `${['metadata', 'delete'].map(rule).join('')}path "auth/token/*" { capabilities = ["read"] }`;
+    expect((await asRoot('PUT', 'sys/policies/acl/chatelaine', { policy })).body?.errors).toBeUndefined();
+    for (const change of [
+      () => vault.deleteVersions(held, [1], call),
+      () => vault.annotate(held, { note: 'a' }, call),
+    ])
+      await expect(change()).rejects.toMatchObject({ problem: expect.stringContaining('control group') });
+    expect((await asRoot('GET', `kv/data/${held}`)).body.data.data).toEqual({ key: 'old' });
+  });
+
   test('the to-do list follows a leaked token in the metadata, with only the bot’s policy', async () => {
     const { address } = await cluster.active();
     const admin = vaultCall(address, cluster.rootToken);

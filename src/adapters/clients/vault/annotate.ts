@@ -6,7 +6,7 @@ import { ChatelaineError } from '../../../core/errors.ts';
 import type { VaultPath } from '../../../core/names/names.ts';
 import type { ShortLock } from '../../../core/ports/leases.ts';
 import type { MetadataChange, MetadataPatch } from '../../../core/ports/vault.ts';
-import { isRefusedWith, missingError, type RequestInfo, responseError } from './errors.ts';
+import { isApplied, isRefusedWith, missingError, type RequestInfo, responseError } from './errors.ts';
 import { describeRequest, getVersionedMetadata, type Kv } from './read.ts';
 import { apiPath } from './request.ts';
 
@@ -83,7 +83,7 @@ async function send(
   const json = { custom_metadata: patch, ...(cas !== undefined && { metadata_cas: cas }) };
   const request = { method: 'PATCH', path: apiPath(kv.mount, 'metadata', path), json } as const;
   const response = await kv.send(info, request, call);
-  if (response.status === 204 || response.status === 200) return 'saved';
+  if (isApplied(info, response)) return 'saved';
   if (response.status === 403 && cas !== undefined) return 'cas-denied';
   if (isRefusedWith(response, 'metadata check-and-set parameter')) return 'cas-refused';
   if (response.status === 404) throw missingError(info, `${kv.mount}/${path}`);

@@ -5,7 +5,7 @@ import { say, storedCommand, suggest, type Wording } from '../../../core/cards/m
 import { ChatelaineError, type ErrorCode, errorBeforeChange } from '../../../core/errors.ts';
 import { undeleteCommand } from '../../../core/ports/vault.ts';
 import type { HttpResponse, NoResponse } from '../http.ts';
-import { DeletedVersion, ErrorBody } from './schemas.ts';
+import { DeletedVersion, EmptyResponse, ErrorBody } from './schemas.ts';
 
 /** Describes a Vault request for error messages and retry decisions. */
 export interface RequestInfo {
@@ -51,6 +51,19 @@ export function noResponseError(
   if (isSent) return vaultError(info, unanswered(info, `Vault ${why}`));
   const problem = `Vault ${why}, so the request wasn’t sent`;
   return vaultError(info, { code: 'vault-unreachable', problem, next: statusHint });
+}
+
+/**
+ * Whether Vault has applied a KV change that returns no data. Throws vault-denied if a control group holds it for approval.
+ * OpenBao 2.7 then answers 200 with an empty response, whereas an applied change gets 204, or 200 with a warning.
+ */
+export function isApplied(info: RequestInfo, { status, body }: HttpResponse): boolean {
+  if (status !== 200 || !EmptyResponse.safeParse(body).success) return status === 200 || status === 204;
+  throw vaultError(info, {
+    code: 'vault-denied',
+    problem: `Vault didn’t run the request, likely because ${info.path} needs a control group’s approval`,
+    next: 'Chatelaine doesn’t support control groups. Ask a Vault admin to remove `control_group` from its policy.',
+  });
 }
 
 interface ErrorText {

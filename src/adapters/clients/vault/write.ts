@@ -14,6 +14,7 @@ import { SecretValue } from '../../../core/secret-value.ts';
 import type { HttpResponse } from '../http.ts';
 import type { RequestAsBot } from './bot-client.ts';
 import {
+  isApplied,
   isRefusedWith,
   missingError,
   notFoundError,
@@ -131,7 +132,7 @@ export async function deleteVersions(
   });
   const request = { method: 'POST', path: apiPath(kv.mount, 'delete', path), json: { versions } } as const;
   const response = await kv.send(info, request, call);
-  if (response.status !== 204 && response.status !== 200) throw responseError(info, response);
+  if (!isApplied(info, response)) throw responseError(info, response);
 }
 
 /**

@@ -652,7 +652,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: take-snapshot
-              image: openbao/openbao:2.7.0@sha256:71156a1c6623a5fa3f5e61b0c6a8ead0faf0df29a778339188443551995d1315
+              image: openbao/openbao:2.7.3@sha256:ba4b133eb9586630024e71a617e66f37f29cc3534cdd46a6233e098ceded8dc9
               command: [sh, /scripts/take-snapshot.sh]
               env:
                 - { name: ADDRESS, value: http://vault-active.security.svc:8200 }

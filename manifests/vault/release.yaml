@@ -35,7 +35,7 @@ spec:
     injector: { enabled: false }
     server:
       # Since OpenBao 2.5, standbys serve reads and may lag behind. Point your stores and the bot at vault-active.
-      image: { tag: 2.7.0 }
+      image: { tag: 2.7.3 }
       # By default, the vault Service also routes to sealed nodes, so requests fail at random while one is sealed. Nodes
       # find each other through vault-internal, which isn't affected by this setting.
       service: { publishNotReadyAddresses: false }

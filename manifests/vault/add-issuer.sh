@@ -28,7 +28,8 @@ for entry; do
 done
 role=${WORKER_ROLE:-chatelaine-restore}-$name
 
-# `update` stores a new credential. The custom metadata records which credentials the worker has issued.
+# `update` stores a new credential. The custom metadata records which credentials the worker has issued. If OpenBao has
+# metadata_cas_required, the worker must read the metadata before it can patch it.
 for entry; do
   mount=${entry%%:*} path=${entry#*:}
   if [ "$access" = read ]; then
@@ -40,7 +41,7 @@ path "$mount/data/$path" {
   capabilities = ["read", "update"]
 }
 path "$mount/metadata/$path" {
-  capabilities       = ["patch"]
+  capabilities       = ["read", "patch"]
   allowed_parameters = { "custom_metadata" = [], "metadata_cas" = [] }
 }
 END

@@ -6,6 +6,8 @@ import { Namespace } from '../../src/core/names/names.ts';
 import { completeConfiguration } from '../../src/features/init/configuration.ts';
 import { issuerVaultSettings } from '../../src/features/init/vault/required-settings.ts';
 import { vaultTargetOf } from '../../src/features/init/vault/target.ts';
+import { withVaultSession } from '../../src/worker/vault-session.ts';
+import { patchCustomMetadata } from '../../src/worker/versions.ts';
 import { contractIssuers, runJobCopies } from '../scenarios/contract/kubernetes/job-copies.ts';
 import { at, externalSecret, mark, restart } from '../scenarios/contract/kubernetes/objects.ts';
 import { type ContractServer, runKubernetesContract } from '../scenarios/contract/kubernetes/run-contract.ts';
@@ -126,10 +128,8 @@ test.each([
       expect((await logIn(account)).status).toBe(403);
     expect((await logIn(accountOf(`issuer-${name}`), 'chatelaine-restore')).status).toBe(403);
 
-    const asIssuer = vaultCall(
-      vault.address,
-      (await logIn(accountOf(`issuer-${name}`))).body.auth.client_token,
-    );
+    const token = (await logIn(accountOf(`issuer-${name}`))).body.auth.client_token;
+    const asIssuer = vaultCall(vault.address, token);
     const write = (cas: number) => ({ options: { cas }, data: { key: 'value' } });
     await asRoot('POST', `kv/data/${path}`, write(0));
     const mayWrite = access === 'write';
@@ -138,6 +138,7 @@ test.each([
       [mayWrite, 'POST', `data/${path}`, write(1)],
       [mayWrite, 'PATCH', `metadata/${path}`, { custom_metadata: { note: 'a' } }],
       [false, 'PATCH', `metadata/${path}`, { max_versions: 1 }],
+      [false, 'GET', `metadata/${otherPath}`],
       [false, 'DELETE', `data/${path}`],
       [false, 'POST', `destroy/${path}`, { versions: [1] }],
       [false, 'GET', `data/${path}/below`],
@@ -149,6 +150,13 @@ test.each([
         (await asIssuer(method, `kv/${target}`, body)).status,
       );
     expect((await (await vaultAsBot(cluster()))('GET', `kv/data/${path}`)).status).toBe(403);
+
+    await asRoot('PATCH', `kv/metadata/${path}`, { metadata_cas_required: true });
+    const login = { address: vault.address, auth: () => token };
+    const noted = await withVaultSession(login, AbortSignal.timeout(60_000), (session) =>
+      patchCustomMetadata(session, { mount: 'kv', path }, { note: 'b' }).then(() => 'saved'),
+    );
+    expect(noted, 'a note where metadata_cas is required').toBe(mayWrite ? 'saved' : 'vault-denied');
   },
 );
 

@@ -190,7 +190,7 @@ function issuerRules(mount: string, path: string, writes: boolean): string {
   capabilities = ["read", "update"]
 }
 path "${mount}/metadata/${path}" {
-  capabilities       = ["patch"]
+  capabilities       = ["read", "patch"]
   allowed_parameters = { "custom_metadata" = [], "metadata_cas" = [] }
 }`;
 }

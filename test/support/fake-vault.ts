@@ -16,6 +16,7 @@ import { KeyName, type RoleName, VaultMount, type VaultPath } from '../../src/co
 import type {
   AccessRole,
   MetadataChange,
+  PathLimit,
   RaftStatus,
   Replica,
   SecretValues,
@@ -24,6 +25,7 @@ import type {
   Vault,
   VaultSession,
 } from '../../src/core/ports/vault.ts';
+import { findVersionLimit } from '../../src/core/ports/version-limit.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
 
 /** A secret's current state, with the keys and values of each version. */
@@ -63,6 +65,8 @@ export class FakeVault implements Vault {
     { name: 'vault-0', address: 'http://vault-0:8200', state: 'active', version: '2.3.1' },
     { name: 'vault-1', address: 'http://vault-1:8200', state: 'standby', version: '2.3.1' },
   ];
+  /** The mount's `max_versions` as the bot reads it. By default, the bot can't read it. */
+  mountLimit: number | undefined;
   failing: Awaited<ReturnType<Vault['fault']>>;
   certificate: ReturnType<Vault['expiringCertificate']>;
   raftView: RaftStatus = {
@@ -151,8 +155,13 @@ export class FakeVault implements Vault {
     this.rotations.set(name, new Date(this.#now()).toISOString());
   }
 
-  async mountMaxVersions() {
-    return undefined;
+  versionLimit(metadata: PathLimit) {
+    const nodes = this.seen.map((each) => ({ product: 'openbao' as const, ...each }));
+    return findVersionLimit(metadata, this.mountLimit, async () => nodes);
+  }
+
+  async mayRequireMetadataCas() {
+    return this.store.config.metadataCasRequired === true;
   }
 
   async metadata(path: VaultPath) {
@@ -166,6 +175,7 @@ export class FakeVault implements Vault {
       oldestVersion: Math.min(...versions.keys()),
       maxVersions: maxVersions || 10,
       maxVersionsIs: maxVersions > 0 ? ('minimum' as const) : ('default' as const),
+      ...(maxVersions > 0 && { ownMaxVersions: maxVersions }),
       casRequired: true,
       createdTime: new Date(createdAt).toISOString(),
       updatedTime: new Date(updatedAt).toISOString(),

@@ -108,7 +108,10 @@ export async function readPath(
     const locations = readLocations(metadata, leaves);
     const proven = readVerifiedVersion(metadata);
     const missing = missingKeys(secret, path, keys);
-    const loss = await readLoss(context, secret, path, leaves);
+    const [loss, limit] = await Promise.all([
+      readLoss(context, secret, path, leaves),
+      vault.versionLimit(metadata, call),
+    ]);
     return {
       where,
       line: versionLine(where, metadata, clock.now()),
@@ -126,7 +129,7 @@ export async function readPath(
       ],
       details: [
         ...leaves.map((name) => `${name}: ${describeLocation(locations.get(name))}`),
-        `${where} keeps ${describeMaxVersions(metadata)}.`,
+        `${where} keeps ${describeMaxVersions(limit)}.`,
         ...(proven === undefined ? [] : [`The last delivered version was v${proven}.`]),
       ],
       newest: newestVersion(path, metadata),

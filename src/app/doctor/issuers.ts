@@ -6,7 +6,7 @@ import type { Call } from '../../core/async/call.ts';
 import { attempt, fallBackTo } from '../../core/async/interruption.ts';
 import { type Clock, systemClock } from '../../core/clock.ts';
 import { formatObjectName, type KeyName, type ObjectName, type VaultPath } from '../../core/names/names.ts';
-import { type DoctorCheck, type Finding, findingsFor } from '../../core/ports/doctor.ts';
+import { type DoctorCheck, type Finding, findingsFor, listSome } from '../../core/ports/doctor.ts';
 import type { FleetMount } from '../../core/ports/fleet.ts';
 import type { AmbiguousPath, IssuerEntry } from '../../core/ports/issuers.ts';
 import type { LoginCheck } from '../../core/ports/login-checks.ts';
@@ -43,6 +43,9 @@ export function issuerChecks(
     const entries = await inEachMount((vault, mount) =>
       Promise.all(issuerEntriesIn(configuration, mount).map((entry) => checkEntry(vault, entry, call))),
     );
+    const policies = await inEachMount((vault, mount) =>
+      checkMetadataCas(vault, issuerEntriesIn(configuration, mount), call),
+    );
     const logins = await inEachMount((vault, mount) =>
       checkLoginKeys(vault, loginChecksIn(configuration, mount), { call, now: clock.now() }),
     );
@@ -53,6 +56,7 @@ export function issuerChecks(
     const seesAllMounts = mounts.length === layout.mounts.length;
     return [
       ...entries,
+      ...policies,
       ...logins,
       ...ambiguous,
       ...issuers.flatMap(({ secretName: name }) =>
@@ -78,6 +82,29 @@ async function checkEntry(
     ),
   );
   return problem ?? findings.ok(`${where} has the keys that the issuer ${issuer} manages`, wanted.join(', '));
+}
+
+/** The bot can't read the worker's policies, so it only knows where they need this permission. */
+async function checkMetadataCas(
+  vault: Vault,
+  entries: readonly IssuerEntry[],
+  call: Call,
+): Promise<readonly Finding[]> {
+  const written = new Set(entries.filter(({ method }) => method !== 'apply').map(({ path }) => path));
+  const found = await pLimit(8).map(written, async (path) => {
+    // If the path can't be read, the check of its entry says so.
+    const mayRequire = await vault.mayRequireMetadataCas(path, call).catch(fallBackTo(false, call));
+    return mayRequire ? [`${vault.mount}/${path}`] : [];
+  });
+  const paths = found.flat();
+  if (paths.length === 0) return [];
+  return [
+    findings.note(
+      'an issuer’s Vault policy needs `read` on the metadata of its paths, which the bot can’t check',
+      `metadata_cas_required may apply to ${listSome(paths)}`,
+      'If Chatelaine 0.9.0 or earlier wrote that policy, run `chatelaine init vault` or add-issuer.sh again.',
+    ),
+  ];
 }
 
 /** There may be hundreds of checks, so those without a problem share one finding. */

@@ -3,7 +3,7 @@
 import type { ClusterName, KeyName, VaultPath } from '../../core/names/names.ts';
 import type { IssuerEntry } from '../../core/ports/issuers.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
-import type { KeyTree, SecretMetadata } from '../../core/ports/vault.ts';
+import type { KeyTree, SecretMetadata, VersionLimit } from '../../core/ports/vault.ts';
 import type { Attendance } from '../../keys/answer/answer.ts';
 import type { StoredEntries } from '../../keys/metadata/lists.ts';
 import type { RotationLocation } from '../../keys/metadata/locations.ts';
@@ -33,6 +33,7 @@ export interface KvWrite {
   readonly existing: readonly KeyName[];
   readonly tree: KeyTree;
   readonly metadata: PathMetadata;
+  readonly limit: VersionLimit;
   readonly databases: DatabaseUsage;
   /** The clusters that may read the keys, but whose databases are missing from `databases`. */
   readonly unchecked: readonly ClusterName[];

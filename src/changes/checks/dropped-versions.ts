@@ -1,6 +1,7 @@
 /** Finds a version that is still needed, and that Vault's limit on versions would drop within the next writes. */
 
 import type { VaultPath } from '../../core/names/names.ts';
+import type { VersionLimit } from '../../core/ports/vault.ts';
 import { readKeysOfVersions } from '../../keys/selection/versions.ts';
 import { findDroppedWorkingVersion } from '../../keys/state/assess.ts';
 import { keyStatesOf, setupOf } from '../../keys/state/read.ts';
@@ -12,20 +13,16 @@ import type { PathMetadata } from './change.ts';
 interface Writes {
   readonly path: VaultPath;
   readonly metadata: PathMetadata;
-  /** The mount's `max_versions`, if it is known. */
-  readonly mountLimit: number | undefined;
+  readonly limit: VersionLimit;
   readonly count: number;
 }
 
 /** Only reads the names of keys, and only of a version that would be dropped. */
 export async function findDroppedVersion(
   context: Omit<PlanContext, 'secrets' | 'settings'>,
-  { path, metadata, mountLimit, count }: Writes,
+  { path, metadata, limit: { maxVersions }, count }: Writes,
 ): Promise<DroppedVersion | undefined> {
-  const { currentVersion, ownMaxVersions = 0 } = metadata;
-  // Vault applies the larger of the two limits.
-  const maxVersions =
-    (mountLimit !== undefined && Math.max(ownMaxVersions, mountLimit)) || metadata.maxVersions;
+  const { currentVersion } = metadata;
   const states = keyStatesOf(setupOf(context, path), metadata);
   const working = findDroppedWorkingVersion(states, { currentVersion, maxVersions }, count);
   if (working !== undefined) return working;

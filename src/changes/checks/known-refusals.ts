@@ -41,7 +41,8 @@ export function checkPath(known: KeyInPath): Refusal | undefined {
   return (
     checkManager(`${known.mount}/${known.path}`, known.metadata) ??
     checkSomeReaderFetches(known) ??
-    checkPinsOf(known, () => true)
+    // A guess at the limit must not hide a command that would work.
+    (known.metadata.maxVersionsIs === 'exact' ? checkPinsOf(known, known.metadata, () => true) : undefined)
   );
 }
 

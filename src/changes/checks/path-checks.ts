@@ -2,6 +2,7 @@
 
 import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type { VersionLimit } from '../../core/ports/vault.ts';
 import type { UpdateBlocker } from '../../core/reasons/update-blockers.ts';
 import { readChanges } from '../../keys/metadata/changes.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';
@@ -32,7 +33,7 @@ export const pathChecks: readonly ChangeCheck<KvWrite>[] = [
           ),
         ),
   checkRateLimits,
-  ({ source }, context) => checkPinsSurvive(context, source.path, source.metadata),
+  ({ source }, context) => checkPinsSurvive(context, source),
   ({ recipients }, context) =>
     checkSomeReaderUpdates(context, recipients.readers, (reader) => recipients.updateBlockerOf?.(reader)),
 ];
@@ -65,18 +66,15 @@ function checkRateLimits(
   return checkDailyLimit({ ...source, target, vault: context.vault, states }, rotationsPerDay, now);
 }
 
-/**
- * Refuses a write that may push a pinned version past `max_versions`. The bot can't read the mount's limit, so it relies
- * on the number of versions that the path is known to keep.
- */
+/** Refuses a write that may push a pinned version past `max_versions`. */
 export function checkPinsSurvive(
   context: Pick<PlanContext, 'secretSync' | 'vault' | 'permissions' | 'actor'>,
-  path: VaultPath,
-  metadata: PathMetadata,
+  { path, metadata, limit }: Pick<KvWrite, 'path' | 'metadata' | 'limit'>,
 ): Refusal | undefined {
   const { secretSync, vault, permissions, actor } = context;
   return checkPinsOf(
     { mount: vault.mount, path, metadata, readers: secretSync.readersOf(path) },
+    limit,
     ({ namespace }) => permissions.allows(actor, 'read', { namespace }),
   );
 }
@@ -90,9 +88,10 @@ export interface ReadPath {
 
 export function checkPinsOf(
   { mount, path, metadata, readers }: ReadPath,
+  { maxVersions, maxVersionsIs }: VersionLimit,
   isVisible: (reader: SyncedSecret) => boolean,
 ): Refusal | undefined {
-  const { currentVersion, versions, maxVersions, maxVersionsIs } = metadata;
+  const { currentVersion, versions } = metadata;
   const dropped = versions.filter(
     ({ version, state }) => state === 'live' && version <= currentVersion + 1 - maxVersions,
   );

@@ -35,8 +35,14 @@ export interface Vault {
   /** Every key of one version, including nested keys. Safe to repeat. Throws vault-missing, vault-deleted. */
   versionKeys(path: VaultPath, version: number | 'current', call: Call): Promise<readonly KeyPath[]>;
 
-  /** The mount's `max_versions`, which is 0 if it isn't set. Undefined if it can't be read. Safe to repeat. */
-  mountMaxVersions(call: Call): Promise<number | undefined>;
+  /** How many versions Vault keeps after the next write to the path with this metadata. Safe to repeat. */
+  versionLimit(metadata: PathLimit, call: Call): Promise<VersionLimit>;
+
+  /**
+   * Whether the path or the mount has OpenBao's `metadata_cas_required`, or the mount's settings can't be read. Safe to
+   * repeat. Throws vault-missing.
+   */
+  mayRequireMetadataCas(path: VaultPath, call: Call): Promise<boolean>;
 
   /** The names directly under a prefix (`''` for the root). Folder names end in `/`. Safe to repeat. */
   list(prefix: VaultPath | '', call: Call): Promise<readonly string[]>;
@@ -212,16 +218,21 @@ export type MetadataPatch = Record<string, string | null>;
  */
 export type MetadataChange = MetadataPatch | ((metadata: SecretMetadata) => MetadataPatch);
 
+export type VersionLimit = Pick<SecretMetadata, 'maxVersions' | 'maxVersionsIs'>;
+
+/** What a path's metadata shows of its limit on versions. */
+export type PathLimit = VersionLimit & Pick<SecretMetadata, 'ownMaxVersions'>;
+
 export interface SecretMetadata {
   readonly currentVersion: number;
   readonly oldestVersion: number;
   /**
-   * An estimate of how many versions Vault keeps. The real limit also depends on the mount's setting, which the bot
-   * may lack permission to read.
+   * An estimate of how many versions Vault keeps, from the path alone. The real limit also depends on the mount and on
+   * the server's release, so ask `Vault.versionLimit` what a write would drop.
    */
   readonly maxVersions: number;
   /**
-   * How reliable `maxVersions` is. 'exact': Vault has already dropped older versions, which shows the real limit.
+   * How reliable `maxVersions` is. 'exact': dropped versions or the settings show the limit that counts.
    * 'minimum': the mount's setting may keep more versions. 'default': it is the KV v2 default, which the mount may
    * override.
    */
@@ -250,10 +261,7 @@ export function undeleteCommand(where: string, version: number): ShellCommand {
  * Describes the version limit for a message: `10 versions`, `at least 20 versions`, or `10 versions unless the mount
  * sets a different limit`.
  */
-export function describeMaxVersions({
-  maxVersions,
-  maxVersionsIs,
-}: Pick<SecretMetadata, 'maxVersions' | 'maxVersionsIs'>): string {
+export function describeMaxVersions({ maxVersions, maxVersionsIs }: VersionLimit): string {
   const versions = count(maxVersions, 'version');
   if (maxVersionsIs === 'exact') return versions;
   return maxVersionsIs === 'minimum' ? `at least ${versions}` : `${versions} by default`;

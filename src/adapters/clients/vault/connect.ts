@@ -11,6 +11,7 @@ import type { VaultMount } from '../../../core/names/names.ts';
 import type { DoctorCheck } from '../../../core/ports/doctor.ts';
 import type { ShortLock } from '../../../core/ports/leases.ts';
 import { credentialsPath, type Replication, type Vault } from '../../../core/ports/vault.ts';
+import { findVersionLimit } from '../../../core/ports/version-limit.ts';
 import { trimEndSlashes, trimSlashes } from '../../../core/text.ts';
 import { Transport, withTimeout } from '../http.ts';
 import type { Network } from '../pool.ts';
@@ -22,7 +23,7 @@ import { ServerCertificates } from './certificates.ts';
 import { readDynamicRole, readStaticRole } from './database-roles.ts';
 import { createVaultDoctorCheck, type VaultDoctorOptions } from './doctor/doctor.ts';
 import { HealthCheck } from './health-check.ts';
-import { mountMaxVersionsReader } from './mount-config.ts';
+import { mayRequireMetadataCas, mountLimitReader } from './mount-config.ts';
 import { fetchCapabilities, readOnlyRequests } from './own-token.ts';
 import { ProductDetector } from './product.ts';
 import { readRaft } from './raft.ts';
@@ -177,6 +178,7 @@ function adapterFor(mount: VaultMount, login: Connection): VaultAdapter {
     write.finally(() => writeCounts.set(path, (writeCounts.get(path) ?? 0) + 1));
   const fetchNodes: Vault['replicas'] = async ({ signal }) =>
     detector.describe(await fetchReplicas(replicas, connection, signal), signal);
+  const readMountLimit = mountLimitReader(kv);
   const vault: Vault = {
     mount,
     namespace: options.namespace ?? '',
@@ -185,7 +187,9 @@ function adapterFor(mount: VaultMount, login: Connection): VaultAdapter {
     metadata: (path, call) => getMetadata(kv, path, call),
     keys: (path, call) => getKeyNames(kv, path, call),
     versionKeys: (path, version, call) => getVersionKeys(kv, path, version, call),
-    mountMaxVersions: mountMaxVersionsReader(kv),
+    versionLimit: async (metadata, call) =>
+      findVersionLimit(metadata, await readMountLimit(call), () => fetchNodes(call)),
+    mayRequireMetadataCas: (path, call) => mayRequireMetadataCas(kv, path, call),
     list: (prefix, call) => listNames(kv, prefix, call),
     create: (path, values, call) => counted(path, createSecret(kv, path, values, call)),
     patch: (path, values, cas, call) => counted(path, patchSecret(kv, path, { values, cas }, call)),

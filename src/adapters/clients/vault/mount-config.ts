@@ -1,33 +1,44 @@
-/** Reads how many versions a KV mount keeps. */
+/** Reads the settings of a KV mount. */
 
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
 import { isKnownError } from '../../../core/errors.ts';
+import type { VaultPath } from '../../../core/names/names.ts';
 import { parseResponse, queryInfo } from './errors.ts';
-import type { Kv } from './read.ts';
+import { getVersionedMetadata, type Kv } from './read.ts';
 import { apiPath } from './request.ts';
 
-const Config = z.object({ data: z.object({ max_versions: z.int().min(0) }) });
+const Config = z.object({
+  data: z.object({ max_versions: z.int().min(0), metadata_cas_required: z.boolean().catch(false) }),
+});
+
+type MountConfig = z.infer<typeof Config>['data'];
 
 /** A bulk rotation asks once for each path. */
 const cacheMs = 5_000;
 
-/** Implements `Vault.mountMaxVersions`. */
-export function mountMaxVersionsReader(kv: Kv): (call: Call) => Promise<number | undefined> {
+/** Returns a function that reads the mount's `max_versions`, or undefined if that fails. */
+export function mountLimitReader(kv: Kv): (call: Call) => Promise<number | undefined> {
   let known: { readonly limit: number | undefined; readonly at: number } | undefined;
   return async (call) => {
     if (known === undefined || kv.clock.monotonic() - known.at >= cacheMs)
-      known = { limit: await readLimit(kv, call), at: kv.clock.monotonic() };
+      known = { limit: (await readConfig(kv, call))?.max_versions, at: kv.clock.monotonic() };
     return known.limit;
   };
 }
 
-async function readLimit({ mount, send }: Kv, call: Call): Promise<number | undefined> {
+/** Implements `Vault.mayRequireMetadataCas`. */
+export async function mayRequireMetadataCas(kv: Kv, path: VaultPath, call: Call): Promise<boolean> {
+  const { cas, isCasRequired } = await getVersionedMetadata(kv, path, call);
+  if (cas === undefined) return false;
+  return isCasRequired || ((await readConfig(kv, call))?.metadata_cas_required ?? true);
+}
+
+async function readConfig({ mount, send }: Kv, call: Call): Promise<MountConfig | undefined> {
   const path = `${mount}/config`;
   const info = queryInfo('read', path, `reading ${path}`);
   try {
-    return parseResponse(info, Config, await send(info, { method: 'GET', path: apiPath(path) }, call)).data
-      .max_versions;
+    return parseResponse(info, Config, await send(info, { method: 'GET', path: apiPath(path) }, call)).data;
   } catch (error) {
     call.signal.throwIfAborted();
     // The policy of an earlier release doesn't allow this request.

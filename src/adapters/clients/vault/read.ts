@@ -3,7 +3,8 @@
 import type { Call } from '../../../core/async/call.ts';
 import type { Clock } from '../../../core/clock.ts';
 import { KeyName, type VaultMount, VaultPath } from '../../../core/names/names.ts';
-import type { KeyPath, SecretMetadata, SecretVersion } from '../../../core/ports/vault.ts';
+import type { KeyPath, SecretMetadata, SecretVersion, VersionLimit } from '../../../core/ports/vault.ts';
+import { defaultMaxVersions } from '../../../core/ports/version-limit.ts';
 import { oneLine } from '../../../core/sanitize.ts';
 import type { HttpResponse } from '../http.ts';
 import type { RequestAsBot } from './bot-client.ts';
@@ -29,12 +30,16 @@ export async function getMetadata(kv: Kv, path: VaultPath, call: Call): Promise<
   return (await getVersionedMetadata(kv, path, call)).metadata;
 }
 
-/** Like `getMetadata`. `cas` is the number that OpenBao 2.4 and later expect in `metadata_cas`. */
-export async function getVersionedMetadata(
-  kv: Kv,
-  path: VaultPath,
-  call: Call,
-): Promise<{ readonly metadata: SecretMetadata; readonly cas: number | undefined }> {
+interface VersionedMetadata {
+  readonly metadata: SecretMetadata;
+  /** The number that OpenBao 2.4 and later expect in `metadata_cas`. */
+  readonly cas: number | undefined;
+  /** Whether the path itself requires that number. */
+  readonly isCasRequired: boolean;
+}
+
+/** Like `getMetadata`, with what a change of the metadata needs. */
+export async function getVersionedMetadata(kv: Kv, path: VaultPath, call: Call): Promise<VersionedMetadata> {
   const info = describeRequest(kv, 'metadata', path, {
     activity: `reading the versions of ${kv.mount}/${path}`,
   });
@@ -45,7 +50,7 @@ export async function getVersionedMetadata(
   const { data } = parseResponse(info, Metadata, response);
   const cas = data.current_metadata_version;
   kv.hasMetadataCas = cas !== undefined;
-  return { metadata: readMetadata(data, now, kv.clockLagMs), cas };
+  return { metadata: readMetadata(data, now, kv.clockLagMs), cas, isCasRequired: data.metadata_cas_required };
 }
 
 /** Also returns the time on Vault's clock, and updates `clockLagMs`. */
@@ -85,7 +90,7 @@ function readMetadata(data: Metadata['data'], now: number, clockLagMs: number | 
   return {
     currentVersion: data.current_version,
     oldestVersion: versions[0]?.version ?? 0,
-    ...versionLimit(data, versions.length),
+    ...estimateLimit(data, versions.length),
     ...(data.max_versions > 0 && { ownMaxVersions: data.max_versions }),
     casRequired: data.cas_required,
     createdTime: data.created_time,
@@ -95,19 +100,12 @@ function readMetadata(data: Metadata['data'], now: number, clockLagMs: number | 
   };
 }
 
-/** The number of versions that KV v2 keeps if neither the path nor the mount sets a limit. */
-const defaultMaxVersions = 10;
-
 /**
- * Estimates how many versions Vault keeps. The real limit is the larger of the path's and the mount's settings
- * (observed on OpenBao 2.4.0), but the bot may not be allowed to read the mount's. If versions have already been
- * dropped, the number that remain is the exact limit. Otherwise the estimate is the path's setting or the default,
- * and at least the number of existing versions.
+ * Estimates how many versions Vault has kept so far. If versions have already been dropped, the number that remain is
+ * the exact limit. Otherwise the estimate is the path's setting or the default, and at least the number of existing
+ * versions.
  */
-function versionLimit(
-  data: Metadata['data'],
-  existing: number,
-): Pick<SecretMetadata, 'maxVersions' | 'maxVersionsIs'> {
+function estimateLimit(data: Metadata['data'], existing: number): VersionLimit {
   if (data.oldest_version > 1) {
     const left = data.current_version - data.oldest_version + 1;
     // Otherwise the path's limit was raised since the last version was dropped.

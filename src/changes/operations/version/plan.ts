@@ -5,6 +5,7 @@ import { formatObjectName, type KeyName, type VaultPath } from '../../../core/na
 import { hasOnePassword } from '../../../core/ports/issuers.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { KeyTree } from '../../../core/ports/vault.ts';
+import { defaultMaxVersions } from '../../../core/ports/version-limit.ts';
 import type { Workload } from '../../../core/ports/workloads.ts';
 import type { Secret } from '../../../engine/permissions/visible-secrets.ts';
 import type { KeyAnswer } from '../../../keys/answer/answer.ts';
@@ -121,14 +122,14 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
     ...(issuers && { isOtherLogin: true }),
   };
   const unchecked = findUncheckedClusters(context, recipients);
-  const [databases, holders, deniedRestarts, mountLimit] = await Promise.all([
+  const [databases, holders, deniedRestarts, limit] = await Promise.all([
     findDatabaseUsage(context, { readers: recipients.readers, path, keys }, context.call),
     findOtherHolders(context, { ...recipients.locations, includesReloadedJobs: true }),
     findDeniedRestarts(context, recipients, rules),
-    vault.mountMaxVersions(context.call),
+    vault.versionLimit(metadata, context.call),
   ]);
   const isRestore = request.isRestore === true;
-  const facts = { path, keys, existing, tree, metadata, databases, unchecked, issuers };
+  const facts = { path, keys, existing, tree, metadata, limit, databases, unchecked, issuers };
   const source: KvWrite = {
     type: 'kv',
     action,
@@ -142,7 +143,8 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
   const unverifiable = isRestore
     ? findUnverifiableAfterRestore(context, request, metadata)
     : await findUnverifiableHolders(context, target, source);
-  const destroysPrevious = keepsOneVersion(metadata, mountLimit);
+  const destroysPrevious =
+    metadata.currentVersion > 0 && limit.maxVersionsIs === 'exact' && limit.maxVersions === 1;
   const delivery = await planChange(context, {
     target,
     source,
@@ -170,7 +172,7 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
     ...planLoginChecks(context, { ...source, destroysPrevious }),
     destroysPrevious: destroysPrevious || undefined,
     ...(!isRestore && {
-      dropsWorking: await findDroppedVersion(context, { path, metadata, mountLimit, count: 1 }),
+      dropsWorking: await findDroppedVersion(context, { path, metadata, limit, count: 1 }),
       ...planForKeys(context, request, { metadata, keys, created }),
     }),
     ...restartFields(mode),
@@ -271,13 +273,6 @@ function hasNoEarlierWrite(metadata: PathMetadata): boolean {
   );
 }
 
-/** Vault applies the larger of the path's and the mount's limits. */
-function keepsOneVersion(metadata: PathMetadata, mountLimit: number | undefined): boolean {
-  const { currentVersion, maxVersions, maxVersionsIs, ownMaxVersions = 0 } = metadata;
-  if (mountLimit === undefined) return maxVersionsIs === 'exact' && maxVersions === 1;
-  return currentVersion > 0 && Math.max(ownMaxVersions, mountLimit) === 1;
-}
-
 /** Unless the write is known to end the old credential, at an issuer or in a database, only connection strings count. */
 async function findDependents(
   context: PlanContext,
@@ -331,7 +326,7 @@ const noMetadata: PathMetadata = {
   currentVersion: 0,
   ...noEntries,
   versions: [],
-  maxVersions: 10,
+  maxVersions: defaultMaxVersions,
   maxVersionsIs: 'default',
 };
 
@@ -343,9 +338,10 @@ export async function assertCanAdd(
 ): Promise<void> {
   const activity = `adding to ${formatObjectName(reader)}`;
   const metadata = (await readMetadataIfAny(context.vault, path, context.call)) ?? noMetadata;
+  const limit = await context.vault.versionLimit(metadata, context.call);
   const refusals = [
     checkManager(`${context.vault.mount}/${path}`, metadata),
-    checkPinsSurvive(context, path, metadata),
+    checkPinsSurvive(context, { path, metadata, limit }),
     checkSomeReaderUpdates(context, [reader], ({ updateBlocker }) => updateBlocker),
   ];
   assertNoRefusal(refusals, activity);

@@ -10,9 +10,9 @@ import type { Guard, GuardFinding } from '../guard.ts';
 export const limits: Guard = async ({ creations, target }, context) => {
   const additions = creations.filter(({ how, metadata }) => how === 'add' && metadata.currentVersion > 0);
   const found = additions.map(async ({ path, metadata }): Promise<readonly GuardFinding[]> => {
-    assertNoRefusal([checkPinsSurvive(context, path, metadata)], `adding to ${target}`);
-    const mountLimit = await context.vault.mountMaxVersions(context.call);
-    const dropped = await findDroppedVersion(context, { path, metadata, mountLimit, count: 1 });
+    const limit = await context.vault.versionLimit(metadata, context.call);
+    assertNoRefusal([checkPinsSurvive(context, { path, metadata, limit })], `adding to ${target}`);
+    const dropped = await findDroppedVersion(context, { path, metadata, limit, count: 1 });
     if (dropped === undefined) return [];
     const names = [describeDroppedVersion(dropped)];
     return [{ code: 'drops-version', subject: `${path} ${dropped.version}`, names }];

@@ -176,10 +176,8 @@ async function assertKeepsWorkingValue(context: PlanContext, item: BatchItem): P
   if (isRoleItem(item)) return;
   const { target, path, properties } = item;
   const { vault, call } = context;
-  const [metadata, mountLimit] = await Promise.all([
-    vault.metadata(path, call),
-    vault.mountMaxVersions(call),
-  ]);
+  const metadata = await vault.metadata(path, call);
+  const limit = await vault.versionLimit(metadata, call);
   const states = keyStatesOf(setupOf(context, path), metadata);
   // A change in an app starts from the working version, and so repairs the key.
   const repaired = issuerEntriesAt(context, path, properties).some(({ method }) => method === 'replace');
@@ -188,7 +186,7 @@ async function assertKeepsWorkingValue(context: PlanContext, item: BatchItem): P
       properties.includes(key) && isRefused && lastWorking !== undefined && !repaired,
   );
   // An automatic undo would write a second version.
-  const dropped = await findDroppedVersion(context, { path, metadata, mountLimit, count: 2 });
+  const dropped = await findDroppedVersion(context, { path, metadata, limit, count: 2 });
   assertNoRefusal(
     [
       refused && { code: 'value-refused', target, key: refused.key },
@@ -198,7 +196,7 @@ async function assertKeepsWorkingValue(context: PlanContext, item: BatchItem): P
             ...dropped,
             target,
             where: `${vault.mount}/${path}`,
-            maxVersions: metadata.maxVersions,
+            maxVersions: limit.maxVersions,
           }
         : dropped && { code: 'working-version-dropped', target, ...dropped },
     ],

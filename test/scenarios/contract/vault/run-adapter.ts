@@ -156,6 +156,20 @@ export function runAdapterContract(name: string, getServer: () => ContractServer
       await elsewhere.close();
     });
 
+    test('predicts how many versions a write leaves', async () => {
+      const limited = VaultPath.parse('limited/secret');
+      await vault.create(limited, values({ token: 'first' }), call);
+      for (const cas of [1, 2]) await vault.patch(limited, values({ token: 'next' }), cas, call);
+      await fetch(`${getServer().address}/v1/kv/metadata/${limited}`, {
+        method: 'POST',
+        headers: { 'x-vault-token': getServer().rootToken },
+        body: JSON.stringify({ max_versions: 2 }),
+      });
+      const { maxVersions } = await vault.versionLimit(await vault.metadata(limited, call), call);
+      await vault.patch(limited, values({ token: 'last' }), 3, call);
+      expect((await vault.metadata(limited, call)).versions).toHaveLength(Math.min(4, maxVersions));
+    });
+
     test('reports a single node as active', async () => {
       expect(await vault.replicas(call)).toMatchObject([{ state: 'active', version: expect.any(String) }]);
     });

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startDueRotations } from '../../../../src/workflows/rotation/schedule/schedule.ts';
-import { externalSecret } from '../../../support/fake-cluster.ts';
+import { externalSecret, reads } from '../../../support/fake-cluster.ts';
 import { canary, nightContext, openHarness, shownText } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 
@@ -49,7 +49,7 @@ test.each([{}, { key: 'N8N_ENCRYPTION_KEY', isMarked: false }])(
 
 test.each([
   ['the path’s limit is raised', ({ entry }) => (entry().maxVersions = 500)],
-  ['the mount keeps more', ({ harness }) => (harness.vault.mountMaxVersions = async () => 500)],
+  ['the mount keeps more', ({ harness }) => (harness.vault.mountLimit = 500)],
   ['the version is deleted', ({ entry }) => (entry().versions.get(1).deletedAt = 1)],
 ])('it goes on once %s', async (_, change) => {
   const world = withKey();
@@ -70,4 +70,34 @@ test('Slack asks before a person’s write drops it', async () => {
   entry().maxVersions = 2;
   expect(shownText(await inSlack(harness, `secret rotate ${path} a`))).toContain('an old encryption key');
   expect(entry().current).toBe(2);
+});
+
+/** The path has seven versions and a limit of three, and its mount keeps 500. */
+function withOwnLimit(version: string) {
+  const { harness, entry } = withKey();
+  for (let count = 0; count < 5; count += 1) harness.vault.overwrite(path, { a: canary, DATA_KEY: 'new' });
+  entry().maxVersions = 3;
+  harness.vault.mountLimit = 500;
+  harness.vault.seen = harness.vault.seen.map((each) => ({ ...each, version }));
+  return harness;
+}
+
+test.each([
+  ['2.7.2', false],
+  ['2.7.3', true],
+])('on OpenBao %s, a path’s own limit threatens an old encryption key: %s', async (version, isDropped) => {
+  const card = await inSlack(withOwnLimit(version), `secret rotate ${path} a`);
+  expect(shownText(card).includes('an old encryption key')).toBe(isDropped);
+});
+
+test.each([
+  ['2.7.2', 8],
+  ['2.7.3', 7],
+])('on OpenBao %s, a path with its own limit and a pinned version ends at v%d', async (version, current) => {
+  const harness = withOwnLimit(version);
+  harness.cluster.add(
+    externalSecret('apps/old', [], { reads: [{ ...reads(`${path}#DATA_KEY`), version: '4' }] }),
+  );
+  await harness.ask(`secret rotate ${path} a`);
+  expect(harness.vault.store.entry(path).current).toBe(current);
 });

@@ -165,7 +165,7 @@ test('a batch rotates the key without a question', async () => {
 
 test('a path that keeps only one version is refused', async () => {
   const { harness, app } = open();
-  harness.vault.mountMaxVersions = async () => 1;
+  harness.vault.mountLimit = 1;
   expect(JSON.stringify(await harness.ask(rotate))).toContain('could be lost');
   expect(app.jobs.size).toBe(0);
 });

@@ -169,7 +169,9 @@ describe('three Raft nodes', () => {
       expect((await call('POST', `kv/data/raft/at-${index}`, first)).status).toBe(200);
       expect((await call('GET', `kv/data/raft/at-${index}`)).status).toBe(403);
       const connection = connectTo({ address });
-      expect(await storeWrappedResponse(connection, token, AbortSignal.timeout(20_000))).toBe(true);
+      await expect(
+        storeWrappedResponse(connection, token, AbortSignal.timeout(20_000)),
+      ).resolves.toBeUndefined();
       await connection.transport.close();
     }
   });

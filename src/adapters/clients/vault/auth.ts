@@ -1,6 +1,7 @@
 /** Calls Vault's auth endpoints to manage a token. */
 
 import { readFile } from 'node:fs/promises';
+import { timeoutSignal } from '../../../core/async/timer.ts';
 import { type ChatelaineError, type ErrorCode, errorBeforeChange } from '../../../core/errors.ts';
 import type { HttpResponse } from '../http.ts';
 import {
@@ -64,8 +65,8 @@ export async function lookUpToken(
 }
 
 /**
- * Asks for a wrapped response, which Vault has to store, and returns whether it did. The response holds nothing secret,
- * and expires after a second. Safe to repeat.
+ * Asks for a wrapped response, which Vault has to store. The response holds nothing secret, and expires after a second.
+ * Throws unless it was stored. Safe to repeat.
  *
  * A standby of OpenBao 2.7.3 doesn't forward such a request under `auth/token`, and fails it.
  */
@@ -73,12 +74,11 @@ export async function storeWrappedResponse(
   connection: VaultConnection,
   token: string,
   signal: AbortSignal,
-): Promise<boolean> {
+): Promise<void> {
   const info = queryInfo('update', 'sys/capabilities-self', 'testing Vault’s storage');
   const headers = { 'x-vault-token': token, 'x-vault-wrap-ttl': '1s' };
   const request = { method: 'POST', path: info.path, headers, json: { paths: [info.path] } } as const;
-  const response = await sendRequest(connection, info, request, signal);
-  return response.status === 200 && Wrapped.safeParse(response.body).success;
+  parseResponse(info, Wrapped, await sendRequest(connection, info, request, signal));
 }
 
 /** Revokes the token in `headers`. Never throws: if revocation fails, the token expires on its own. */
@@ -89,7 +89,7 @@ export async function revokeToken(
   const path = 'auth/token/revoke-self';
   const info = updateInfo(path, "revoking the bot's token");
   const request = { method: 'POST', path, headers } as const;
-  await sendRequest(connection, info, request, AbortSignal.timeout(2_000)).catch(() => undefined);
+  await sendRequest(connection, info, request, timeoutSignal(2_000)).catch(() => undefined);
 }
 
 /** Gets a token. Throws vault-login, vault-sealed, vault-unreachable, vault-no-answer, vault-unexpected. */
@@ -204,8 +204,8 @@ function refusedAuth(
  * Returns undefined if Vault refuses: the token was revoked, has reached its maximum TTL, or lacks permission to
  * renew itself. Safe to repeat.
  *
- * OpenBao 2.6.4 and 2.7.1 also review the login's JWT at the API server (GHSA-gf3j-hm38-jhh5). They refuse once that JWT
- * has expired, and answer 500 for a token from before the upgrade, which has none stored.
+ * Since 2.6.4 and 2.7.1, OpenBao also reviews the login's JWT at the API server (GHSA-gf3j-hm38-jhh5). It refuses once that
+ * JWT has expired, and answers 500 for a token from before the upgrade, which has none stored.
  */
 export async function renewToken(
   connection: VaultConnection,

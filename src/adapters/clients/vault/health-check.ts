@@ -109,7 +109,11 @@ export class HealthCheck {
     if (notStored !== undefined || probe.result === 'outdated')
       return this.#logInAgain(notStored, loginCause);
     if (probe.result !== 'refused' && (!testsLogin || session.loggedInAt >= began)) return undefined;
-    const refused = await this.#errorOf((signal) => this.#logIn(signal));
+    // If this token can't be renewed, keep the new one, which perhaps can.
+    const keepsToken = probe.result === 'read' && auth.kind === 'kubernetes';
+    const refused = await this.#errorOf((signal) =>
+      keepsToken ? session.logInAgain(signal) : this.#logIn(signal),
+    );
     return refused && this.#explain(refused, loginCause, probe.result === 'stored');
   }
 
@@ -122,15 +126,19 @@ export class HealthCheck {
     loginCause: VaultFault['cause'],
   ): Promise<VaultFault | undefined> {
     const { session, auth } = this.#options;
-    if (notRenewed?.status === 429) return this.#explain(notRenewed, 'writes-failing');
-    const [refused, hasStored] = await Promise.all([
+    // A person's token is only looked up, and must not write.
+    if (notRenewed !== undefined && (notRenewed.status === 429 || auth.kind === 'own-token'))
+      return this.#explain(notRenewed, 'writes-failing');
+    const [refused, notStored] = await Promise.all([
       this.#errorOf((signal) => session.logInAgain(signal)),
-      this.#limited((signal) => session.probeStorage(signal)).catch(() => false),
+      this.#errorOf((signal) => session.probeStorage(signal)),
     ]);
-    // The other methods only look up a token, which stores nothing.
-    if (refused === undefined && (hasStored || auth.kind === 'kubernetes')) return undefined;
-    if (notRenewed !== undefined && !hasStored) return this.#explain(notRenewed, 'writes-failing');
-    return refused && this.#explain(refused, loginCause, hasStored);
+    if (notStored === undefined) return refused && this.#explain(refused, loginCause, true);
+    // A Kubernetes login stores a token, whereas a token from a file is only looked up.
+    if (refused === undefined && auth.kind === 'kubernetes') return undefined;
+    // A policy that denies the wrapped response says nothing about storage.
+    const failure = notRenewed ?? (notStored.status === 403 ? undefined : notStored);
+    return failure ? this.#explain(failure, 'writes-failing') : refused && this.#explain(refused, loginCause);
   }
 
   async #logIn(signal: AbortSignal): Promise<void> {

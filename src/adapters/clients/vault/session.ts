@@ -143,11 +143,9 @@ export class Session {
     return 'refused';
   }
 
-  /** Makes Vault store something without involving the auth method. Returns whether it did. */
-  async probeStorage(signal: AbortSignal): Promise<boolean> {
-    const issued = this.#activeToken();
-    if (issued === undefined || this.#auth.kind === 'own-token') return false;
-    return storeWrappedResponse(this.#connection, issued.token, signal);
+  /** Makes Vault store something without involving the auth method. Throws unless it did. */
+  async probeStorage(signal: AbortSignal): Promise<void> {
+    await storeWrappedResponse(this.#connection, await this.token(signal), signal);
   }
 
   /** Stops renewing, and revokes the token if the session logged in to get it. */

@@ -4,11 +4,8 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import type { VaultStandInOptions } from '../../../../../playground/vault/stand-in.ts';
-import { connectVault } from '../../../../../src/adapters/clients/vault/connect.ts';
-import { silentLog } from '../../../../../src/core/log.ts';
 import { VaultPath } from '../../../../../src/core/names/names.ts';
 import { fastClock } from './fake-clock.ts';
-import { mount } from './names.ts';
 import { openWorld, type World } from './world.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'r-health' };
@@ -115,6 +112,22 @@ test('a token whose JWT has expired is replaced, so that the probe stays a write
   expect(world.count('POST', '/renew-self')).toBe(renewals + 1);
 });
 
+test('after an outage of the API server, the probe is a write again', async () => {
+  let isDown = false;
+  const account = { namespace: 'chatelaine', name: 'chatelaine' };
+  const vault = await open({ reviewToken: async () => (isDown ? undefined : account) });
+  await vault.fault(call);
+  isDown = true;
+  skippedMs += 120_000;
+  expect((await vault.fault(call))?.cause).toBe('login-refused');
+  isDown = false;
+  expect(await vault.fault(call, 0)).toBeUndefined();
+  const renewals = world.count('POST', '/renew-self');
+  skippedMs += 21_000;
+  await vault.fault(call);
+  expect(world.count('POST', '/renew-self')).toBe(renewals + 1);
+});
+
 test('a policy that allows no renewal doesn’t cause a login for each probe', async () => {
   const vault = await open();
   await fetch(`${world.standIn.url}/v1/sys/policies/acl/chatelaine`, {
@@ -143,6 +156,22 @@ test('an API server that hangs is a fault of the login', async () => {
 
 type Status = number | 'hangs' | 'page';
 
+/** Connects to a server that answers each request as `statusOf` says. */
+async function openScripted(statusOf: (endpoint: string, method: string) => Status) {
+  const data = { ttl: 900, renewable: true, policies: [] };
+  const auth = { client_token: 'token', lease_duration: 900, renewable: true };
+  server = createServer(({ url = '', method }, response) => {
+    const status = statusOf(url.split('/').at(-1), method);
+    if (status === 'page') response.writeHead(502).end('<html>');
+    else if (status !== 'hangs')
+      response.writeHead(status).end(JSON.stringify({ auth, data, errors: ['failed'] }));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  world = await openWorld({ vault: { clock, address } });
+  return world.adapter.vault;
+}
+
 test.each<[string, Status, Status]>([
   ['writes-failing', 500, 200],
   ['writes-failing', 'hangs', 200],
@@ -152,23 +181,25 @@ test.each<[string, Status, Status]>([
   ['unreachable', 503, 503],
   ['unreachable', 'page', 'page'],
 ])('the cause is %s if a write gets %s and a read %s', async (cause, write, read) => {
-  await open();
-  const auth = { client_token: 'token', lease_duration: 900, renewable: true };
   let logins = 0;
-  server = createServer(({ url = '', method }, response) => {
-    const isFirstLogin = url.endsWith('/login') && (logins += 1) === 1;
-    const status = isFirstLogin ? 200 : method === 'POST' ? write : read;
-    if (status === 'page') response.writeHead(502).end('<html>');
-    else if (status !== 'hangs') response.writeHead(status).end(JSON.stringify({ auth, errors: ['failed'] }));
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { vault, close } = connectVault({
-    address: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    mount,
-    auth: { kind: 'kubernetes', mount: 'kubernetes', role: 'chatelaine', tokenFile: world.tokenFile },
-    log: silentLog,
-    clock: fastClock,
+  const vault = await openScripted((endpoint, method) => {
+    if (endpoint === 'login' && logins++ === 0) return 200;
+    return method === 'POST' ? write : read;
   });
   expect((await vault.fault(call))?.cause).toBe(cause);
-  await close();
 });
+
+test.each([
+  [500, 'writes-failing'],
+  [403, 'login-refused'],
+])(
+  'with an expired JWT and a failing login, a wrapped response that gets %d means %s',
+  async (wrapped, cause) => {
+    let statuses = {};
+    const vault = await openScripted((endpoint) => statuses[endpoint] ?? 200);
+    await vault.fault(call);
+    statuses = { 'renew-self': 403, login: 500, 'capabilities-self': wrapped };
+    skippedMs += 120_000;
+    expect((await vault.fault(call))?.cause).toBe(cause);
+  },
+);

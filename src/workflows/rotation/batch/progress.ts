@@ -149,9 +149,15 @@ export function problemItems(batch: BatchState, isInTitle = false): ReadonlyMap<
 
 /** The problem items whose previous value could put things right. */
 export function itemsWorthUndoing(batch: BatchState): readonly ItemRotation[] {
-  const stopped = stoppedRotations(batch).map(({ index, state }) => ({ ...state, index }));
+  const stopped = stoppedRotations(batch).map((each) => ({
+    ...each.state,
+    index: each.index,
+    destroysPrevious: kvStateOf(each)?.destroysPrevious,
+  }));
   const futile = new Set(
-    [...(batch.watched ?? []), ...stopped].filter(isUndoFutile).map(({ index }) => index),
+    [...(batch.watched ?? []), ...stopped]
+      .filter((each) => each.destroysPrevious || isUndoFutile(each))
+      .map(({ index }) => index),
   );
   return [...problemItems(batch)].flatMap(([index, item]) => (futile.has(index) ? [] : item));
 }

@@ -188,6 +188,8 @@ export const BatchState = z.strictObject({
         consumers: z.array(ConsumerProgress),
         /** Set once one of them has failed, which stays true if it is hidden from the requester. */
         hasFailed: z.literal(true).optional(),
+        /** Set if Vault has dropped the previous value. It only hides a button, so 0.9.0 may ignore it. */
+        destroysPrevious: z.literal(true).optional(),
       }),
     )
     .optional(),

@@ -5,7 +5,7 @@ import { isFailingConsumer } from '../../../changes/delivery/state.ts';
 import type { OperationWatch, StepContext } from '../../../engine/operation.ts';
 import { watchDeliveries } from '../watch-deliveries.ts';
 import { batchDeliveries } from './deliveries.ts';
-import { type RunningRotation, runningRotations, withRunning } from './running.ts';
+import { kvStateOf, type RunningRotation, runningRotations, withRunning } from './running.ts';
 import type { BatchState } from './state.ts';
 
 /** Limits the size of the journal. The workloads that got their values last are kept. */
@@ -18,10 +18,11 @@ export function watchedAfter(
   now: number,
 ): BatchState['watched'] {
   const until = now + watchSeconds * 1000;
-  const added = finished.map(({ index, state }) => ({
-    index,
+  const added = finished.map((rotation) => ({
+    index: rotation.index,
     until,
-    consumers: state.consumers.filter((each) => isWatched(each) && !isFailingConsumer(each)),
+    consumers: rotation.state.consumers.filter((each) => isWatched(each) && !isFailingConsumer(each)),
+    ...(kvStateOf(rotation)?.destroysPrevious && { destroysPrevious: true as const }),
   }));
   const kept: NonNullable<BatchState['watched']> = [];
   let room = maxWatchedWorkloads;

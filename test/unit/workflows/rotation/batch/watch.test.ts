@@ -147,6 +147,18 @@ test.each([
   ]);
 });
 
+test.each([
+  ['at once', (harness: Harness) => () => harness.cluster.restarted.length > 0],
+  ['after its rotation has finished', isVerified],
+])('an app that crashes %s gets no undo if its path keeps one version', async (_when, when) => {
+  const harness = withApps();
+  harness.vault.mountLimit = 1;
+  changePods(harness, 'a', when(harness));
+  const card = await harness.ask(`secret rotate ${paths.join(',')} --confirm`);
+  expect(card.title).toBe('Deployment media/a crashes with the new value');
+  expect(card.actions.map(({ command }) => command.name)).not.toContain('secret undo');
+});
+
 test('the schedule leaves a key that crashed its app alone until it is delivered', async () => {
   const unwatched = { ...settings, watchSeconds: 0 };
   const harness = withApps({ settings: unwatched });

@@ -15,19 +15,22 @@ interface Writes {
   readonly metadata: PathMetadata;
   readonly limit: VersionLimit;
   readonly count: number;
+  /** The version that the write restores. A person chose it as the one that works, and the write copies it. */
+  readonly restores?: number | undefined;
 }
 
 /** Only reads the names of keys, and only of a version that would be dropped. */
 export async function findDroppedVersion(
   context: Omit<PlanContext, 'secrets' | 'settings'>,
-  { path, metadata, limit: { maxVersions }, count }: Writes,
+  { path, metadata, limit: { maxVersions }, count, restores }: Writes,
 ): Promise<DroppedVersion | undefined> {
   const { currentVersion } = metadata;
   const states = keyStatesOf(setupOf(context, path), metadata);
   const working = findDroppedWorkingVersion(states, { currentVersion, maxVersions }, count);
-  if (working !== undefined) return working;
+  if (working !== undefined && restores === undefined) return working;
   const dropped = metadata.versions.filter(
-    ({ version }) => version < currentVersion && version <= currentVersion + count - maxVersions,
+    ({ version }) =>
+      version < currentVersion && version !== restores && version <= currentVersion + count - maxVersions,
   );
   const keys = await readKeysOfVersions(context, path, dropped, ({ problem }) =>
     context.addNote?.('keys-unlisted', problem),

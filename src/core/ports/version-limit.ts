@@ -29,13 +29,14 @@ export async function findVersionLimit(
  * node that doesn't respond may be in the middle of an upgrade, and any node may be active by the time of the write.
  */
 function takesLarger(nodes: readonly Node[]): boolean {
-  if (!nodes.some(({ state }) => state === 'active')) return false;
-  return nodes.every(({ product, version = '' }) => {
-    const release = parseVersion(version);
-    return (
-      product === 'hashicorp' || (product === 'openbao' && release !== undefined && isBeforeChange(release))
-    );
-  });
+  if (nodes.some(({ product }) => product === 'hashicorp')) return true;
+  return (
+    nodes.some(({ state }) => state === 'active') &&
+    nodes.every(({ product, version = '' }) => {
+      const release = parseVersion(version);
+      return product === 'openbao' && release !== undefined && isBeforeChange(release);
+    })
+  );
 }
 
 /**

@@ -171,10 +171,10 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
     }),
     ...planLoginChecks(context, { ...source, destroysPrevious }),
     destroysPrevious: destroysPrevious || undefined,
-    ...(!isRestore && {
-      dropsWorking: await findDroppedVersion(context, { path, metadata, limit, count: 1 }),
-      ...planForKeys(context, request, { metadata, keys, created }),
+    ...((!isRestore || restores !== undefined) && {
+      dropsWorking: await findDroppedVersion(context, { path, metadata, limit, count: 1, restores }),
     }),
+    ...(!isRestore && planForKeys(context, request, { metadata, keys, created })),
     ...restartFields(mode),
     lastProvenVersion: readVerifiedVersion(metadata),
     ...(hasNoEarlierWrite(metadata) && { hasNoEarlierWrite: true as const }),

@@ -101,3 +101,11 @@ test.each([
   await harness.ask(`secret rotate ${path} a`);
   expect(harness.vault.store.entry(path).current).toBe(current);
 });
+
+test.each([
+  [6, true],
+  [1, false],
+])('an undo to v%d threatens the old encryption key: %s', async (version, isDropped) => {
+  const card = await withOwnLimit('2.7.3').ask(`secret undo ${path} --version ${version} --dry-run`);
+  expect(shownText(card).includes('an old encryption key')).toBe(isDropped);
+});

@@ -26,6 +26,7 @@ test.each([
   ['an unknown product', nodes(undefined, '2.0.1'), 2],
   ['no node', [], 2],
   ['Vault', nodes('hashicorp', '2.7.3', undefined), 500],
+  ['a standby of Vault', nodes('hashicorp', '2.0.1', '2.0.1').slice(1), 500],
 ])('with %s, limits of 2 for the path and 500 for the mount', async (_, seen, limit) => {
   expect(await findVersionLimit({ ...estimate, ownMaxVersions: 2 }, 500, async () => seen)).toEqual(
     exactly(limit),

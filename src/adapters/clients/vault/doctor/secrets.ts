@@ -58,6 +58,7 @@ export async function inspectPaths(
     ...beyondLimit('Vault', 'paths in the check for missing values', paths.length, maxPathsToRead),
     ...checkMissing(missing),
     ...checkVersions(existing),
+    ...checkOwnLimits(kv, existing),
     ...checkExpiry(kv, existing),
     checkCas(kv, existing),
   ];
@@ -106,6 +107,30 @@ function checkVersions(existing: ReadSecrets): readonly Finding[] {
             ['For each path, run: ', shell`bao kv metadata patch -max-versions=500 ${firstFew.where}`],
           ),
         ]),
+  ];
+}
+
+/** A path can have more versions than its own limit if the mount's limit has applied so far. */
+function checkOwnLimits({ hasMetadataCas }: Kv, existing: ReadSecrets): readonly Finding[] {
+  const over = existing.filter(
+    ({ metadata }) => metadata.versions.length > (metadata.ownMaxVersions ?? Infinity),
+  );
+  const [first] = over;
+  // Only OpenBao has check-and-set for metadata.
+  if (first === undefined || hasMetadataCas !== true) return [];
+  return [
+    findings.note(
+      'on OpenBao 2.7.3 or later, the next write drops the versions beyond a path’s own max_versions',
+      listSome(
+        over.map(
+          ({ where, metadata }) => `${where}: ${metadata.ownMaxVersions} of ${metadata.versions.length}`,
+        ),
+      ),
+      [
+        'To keep them, run this for each path: ',
+        shell`bao kv metadata patch -max-versions=500 ${first.where}`,
+      ],
+    ),
   ];
 }
 

@@ -355,3 +355,17 @@ test('says which paths it couldn’t read, and how many it left out', async () =
   ]);
   expect(found.flatMap(({ what }) => /^\d+ of 201/.exec(what) ?? [])).toEqual(['1 of 201', '151 of 201']);
 });
+
+test.each([
+  [2, ['kv/media/jellyfin: 2 of 7']],
+  [7, []],
+])('the notes for a path with seven versions and a limit of %d', async (limit, evidence) => {
+  await fetch(`${world.standIn.url}/v1/kv/metadata/media/jellyfin`, {
+    method: 'POST',
+    headers: { 'x-vault-token': world.standIn.rootToken },
+    body: JSON.stringify({ max_versions: limit }),
+  });
+  expect((await inspect()).filter(({ state }) => state === 'note').map((each) => each.evidence)).toEqual(
+    evidence,
+  );
+});

@@ -45,6 +45,7 @@ export const slowUnitTests = [
   'changes/operations/revocation/issuers',
   'changes/reading/reading',
   'changes/write/record-version',
+  'ci/requirements',
   'ci/select',
   'commands/secret/leaked',
   'features/access/lease',

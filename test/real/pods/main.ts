@@ -8,6 +8,9 @@ import { runWithPods, runWithSmokePods } from '../servers/pods/sandbox.ts';
 
 const args = process.argv.slice(2);
 
+/** `.ci/run` reports a stage that exits with this code as skipped. */
+const skippedCode = 77;
+
 /** These projects install the bot differently, so each needs a cluster of its own. */
 const separate = ['smoke', 'tutorial'];
 
@@ -19,13 +22,17 @@ function selectProjects(): readonly string[] {
   return named.length === 0 || namesOtherFile ? [...named, 'pods'] : named;
 }
 
+const reason = !isInSandbox() && (await whyNoPods());
+if (reason) {
+  console.error(`Skipped the tests: ${reason}.`);
+  process.exit(skippedCode);
+}
+
 for (const project of selectProjects()) {
   const command = ['run', '--project', project, ...args];
   const runInCluster = project === 'smoke' ? runWithSmokePods : runWithPods;
-  // If the machine can't run pods, Vitest still runs, to report each test as skipped with the reason.
-  const code =
-    isInSandbox() || (await whyNoPods())
-      ? (spawnSync('vitest', command, { stdio: 'inherit' }).status ?? 1)
-      : await runInCluster(['vitest', ...command]);
+  const code = isInSandbox()
+    ? (spawnSync('vitest', command, { stdio: 'inherit' }).status ?? 1)
+    : await runInCluster(['vitest', ...command]);
   process.exitCode ||= code;
 }

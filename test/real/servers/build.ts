@@ -4,18 +4,14 @@
  * `npm run servers -- openbao gitea` prepares only these.
  */
 import { buildTarget } from './build-target.ts';
-import { isBuilt } from './cache.ts';
 import { installTarget, isInstalled } from './conda.ts';
 import { requireGo } from './go.ts';
-import { type Found, find, needsConda, onPath, whyNot } from './locate.ts';
-import { type Target, targets } from './targets.ts';
+import { type Found, needsConda, onPath, whyNot } from './locate.ts';
+import type { Target } from './targets.ts';
+import { foundOf, isComplete, wantedTargets } from './wanted.ts';
 
 /** A single build leaves a core idle while it links. Three builds need more memory than a small machine has. */
 const atOnce = 2;
-
-async function foundOf(target: Target): Promise<readonly (Found | undefined)[]> {
-  return Promise.all(target.programs.map((program) => find(target, program)));
-}
 
 /** Prints each program that comes from the environment or the PATH, since that matters when diagnosing a failure. */
 function tellForeign(target: Target, found: readonly (Found | undefined)[]): void {
@@ -43,28 +39,6 @@ async function build(target: Target): Promise<void> {
     clearInterval(heartbeat);
   }
   console.log(`${target.name} ${target.version}: built in ${minutes()} min`);
-}
-
-/**
- * Whether the target's programs and files are all available. The files come from the Go module, so missing files also
- * require a build.
- */
-function isComplete(target: Target, found: readonly (Found | undefined)[]): boolean {
-  // The conda-forge programs have their files compiled in.
-  if (isInstalled(target)) return true;
-  const { files, filesVariable = '' } = target;
-  const filesAtHand = files.length === 0 || isBuilt(target) || Boolean(process.env[filesVariable]);
-  return filesAtHand && found.every((each) => each !== undefined);
-}
-
-function chosen(names: readonly string[]): readonly Target[] {
-  const unknown = names.find((name) => !targets.some((target) => target.name === name));
-  if (unknown !== undefined) {
-    throw new Error(
-      `no server is called ${unknown}; there are ${targets.map(({ name }) => name).join(', ')}`,
-    );
-  }
-  return targets.filter(({ name, isOptional }) => (names.length === 0 ? !isOptional : names.includes(name)));
 }
 
 /** Installs the targets that conda-forge has. A target that fails to install is left for the Go build. */
@@ -120,7 +94,7 @@ async function buildAll(missing: readonly Target[]): Promise<void> {
 }
 
 try {
-  const wanted = chosen(process.argv.slice(2));
+  const wanted = wantedTargets(process.argv.slice(2));
   await installAll(wanted);
   const missing = await findMissing(wanted);
   const buildable = missing.filter(({ module }) => module !== undefined);

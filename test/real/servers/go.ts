@@ -1,17 +1,32 @@
 /** Runs the Go toolchain. */
 
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { createWriteStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { condaFolder, installTarget, isInstalled } from './conda.ts';
+import { onPath } from './locate.ts';
+import type { Target } from './targets.ts';
 
 /** The error message for a machine without Go. */
 const install = [
-  'Building the real servers needs Go, and no `go` was found.',
-  'Install Go 1.26 or newer (https://go.dev/doc/install; on Debian also the package golang-go where it is',
-  'new enough) and run this again. `npm test` and `npm run playground` need none of it.',
+  'Building the real servers needs Go 1.26 or later, and no `go` was found that can build them.',
+  'Install Go (https://go.dev/doc/install), or micromamba, which gets it from conda-forge, and run this again.',
+  '`npm test` and `npm run playground` need neither.',
 ].join('\n');
 
-const compiler = 'go';
+/** Since Go 1.21, an older release downloads the one that a go.mod asks for. */
+const oldestMinor = 21;
+
+/** This package has no C compiler, which only Gitea would need, and conda-forge has Gitea too. */
+const condaGo: Target = {
+  name: 'go',
+  version: '1.26.3',
+  conda: ['go-nocgo=1.26.3'],
+  programs: [{ name: 'go', variable: '' }],
+  files: [],
+  minutes: 0,
+};
 
 /** Makes the Go compiler and Go programs collect garbage less often, which trades memory for speed. */
 export const lazyCollector = { GOGC: '400' };
@@ -28,6 +43,7 @@ export interface GoRun {
 
 /** Runs `go` and returns its standard output. On failure, throws with the end of the log. */
 export async function go(args: readonly string[], { folder, log, cgo, toolchain }: GoRun): Promise<string> {
+  const compiler = await requireGo();
   const sink = createWriteStream(log, { flags: 'a' });
   try {
     const { code, output } = await new Promise<{ code: number | null; output: string }>((resolve, reject) => {
@@ -59,11 +75,16 @@ export async function go(args: readonly string[], { folder, log, cgo, toolchain 
   );
 }
 
-/** Throws with installation instructions if Go is missing. */
-export async function requireGo(): Promise<void> {
-  await new Promise<void>((resolve, reject) => {
-    const child = spawn(compiler, ['version'], { stdio: 'ignore' });
-    child.on('error', () => reject(new Error(install)));
-    child.on('close', () => resolve());
-  });
+/** Returns the machine's Go, or else installs one from conda-forge into the cache. Throws if there is neither. */
+export async function requireGo(): Promise<string> {
+  const { stdout } = spawnSync('go', ['version'], { encoding: 'utf8' });
+  if (Number(/\bgo1\.(\d+)/.exec(stdout ?? '')?.[1]) >= oldestMinor) return 'go';
+  if (!isInstalled(condaGo)) {
+    if (!(await onPath('micromamba'))) throw new Error(install);
+    console.log(`go: installing ${condaGo.conda} from conda-forge`);
+    await installTarget(condaGo).catch((error: Error) => {
+      throw new Error(`${install}\nThe install from conda-forge failed: ${error.message}`);
+    });
+  }
+  return join(condaFolder(condaGo), 'bin', 'go');
 }

@@ -1,16 +1,9 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Browser, type BrowserServer, chromium, type Locator, type Page } from 'playwright-core';
 import { inject } from 'vitest';
+import { findChromium } from './find-chromium.ts';
 
-const places = [
-  // The headless shell has the same engine, without a browser UI that costs more than our page.
-  '/usr/bin/chromium-headless-shell',
-  '/usr/bin/chromium',
-  '/usr/bin/chromium-browser',
-  '/usr/bin/google-chrome',
-  '/usr/bin/google-chrome-stable',
-];
+export { noChromium } from './find-chromium.ts';
 
 /** Only the page may cause network requests. */
 const flags = [
@@ -25,20 +18,15 @@ const flags = [
   '--renderer-process-limit=1',
 ];
 
-/** Why tests that need Chromium are skipped. */
-export const noChromium = `Chromium was not found (CHROMIUM_PATH, ${places.join(', ')})`;
-
 /** Connects to this run's Chromium. Without one, the tests are skipped with a reason. */
 export async function startChromium(): Promise<Browser | undefined> {
   const address = inject('chromium');
   return address === undefined ? undefined : chromium.connect(address);
 }
 
-/** Finds an installed Chromium, if there is one. */
+/** Starts an installed Chromium, if there is one. */
 export async function launchChromium(): Promise<BrowserServer | undefined> {
-  const executablePath = [process.env['CHROMIUM_PATH'], ...places].find(
-    (path) => path !== undefined && existsSync(path),
-  );
+  const executablePath = findChromium();
   return executablePath === undefined ? undefined : chromium.launchServer({ executablePath, args: flags });
 }
 

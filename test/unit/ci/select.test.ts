@@ -139,18 +139,23 @@ test('the changes include uncommitted and untracked files, and both names of a r
 
 describe('.ci/run', () => {
   /** Runs the script with an `npm` and an `npx` that only make the plan, and note their other calls. */
-  function run(args: readonly string[], failing = 'nothing') {
+  function run(args: readonly string[], failing = 'nothing', { code = 1, variables = {} } = {}) {
     const folder = temporaryFolder();
     const program = `#!/bin/sh
       case "$*" in *test:plan*) shift 4; exec '${process.execPath}' test/ci/plan.ts "$@" ;; esac
-      echo "$*" >>'${folder}/calls'
-      case "$*" in *'${failing}'*) exit 1 ;; esac`;
+      case "$*" in *test:requirements*) echo "$*" ;; *) echo "$*" >>'${folder}/calls' ;; esac
+      case "$*" in *'${failing}'*) exit ${code} ;; esac`;
     for (const name of ['npm', 'npx', 'apt-get']) writeFileSync(join(folder, name), program, { mode: 0o755 });
     writeFileSync(join(folder, 'calls'), '');
-    const env = { PATH: `${folder}:${process.env['PATH']}` };
-    const { status, stderr } = spawnSync(join(root, '.ci/run'), args, { env, encoding: 'utf8' });
+    const env = { PATH: `${folder}:${process.env['PATH']}`, ...variables };
+    const { status, stdout, stderr } = spawnSync(join(root, '.ci/run'), args, { env, encoding: 'utf8' });
     const calls = readFileSync(join(folder, 'calls'), 'utf8').split('\n');
-    return { status, stderr, calls: calls.filter((call) => /^(?:run|test|vitest)/.test(call)).toSorted() };
+    return {
+      status,
+      stdout,
+      stderr,
+      calls: calls.filter((call) => /^(?:run|test|vitest)/.test(call)).toSorted(),
+    };
   }
 
   test('runs the checks, `npm test` and the tests that are in no group', () => {
@@ -177,10 +182,33 @@ describe('.ci/run', () => {
     expect(run(['real']).calls).toEqual(['run servers --', 'vitest run --project real']);
   });
 
+  test.each([
+    [0, {}, 'passed', 0],
+    [1, {}, 'FAILED', 1],
+    [77, {}, 'skipped', 0],
+    [77, { FAIL_ON_SKIP: '1' }, 'FAILED', 1],
+  ])('reports a stage that exits with %i, given %j, as %s', (code, variables, result, exitCode) => {
+    const { status, stdout } = run(['pods'], 'test:pods', { code, variables });
+    expect(stdout).toMatch(new RegExp(`^ {2}pods +${result} `, 'm'));
+    expect(status).toBe(exitCode);
+  });
+
+  test('checks the requirements of the chosen stages and servers, and starts nothing if they aren’t met', () => {
+    const { status, stdout, calls } = run([], 'test:requirements');
+    expect(stdout).toContain('--stage scenarios --stage real --stage pods kubernetes kubectl');
+    expect(calls).toEqual([]);
+    expect(status).toBe(1);
+  });
+
   test.each([[['--since']], [['--since', 'no-such-branch']], [['--all', '--since', 'HEAD']], [['--quick']]])(
     'refuses %j before it runs anything',
     (args) => {
-      expect(run(args)).toEqual({ status: 2, stderr: expect.stringContaining('usage:'), calls: [] });
+      expect(run(args)).toEqual({
+        status: 2,
+        stdout: '',
+        stderr: expect.stringContaining('usage:'),
+        calls: [],
+      });
     },
   );
 });

@@ -16,35 +16,70 @@ concurrency:
 env:
   # A release runs every case, instead of a sample.
   FULL_RUN: ${{ github.ref_type == 'tag' && '1' || '' }}
+  FAIL_ON_SKIP: '1'
 jobs:
   tests:
-    name: Checks and tests
+    name: ${{ matrix.name }}
+    strategy:
+      # The other jobs finish, so that only the failed one has to be run again.
+      fail-fast: false
+      matrix:
+        include:
+          - { name: Quick checks, stages: check unit, servers: false }
+          - { name: Mocks, stages: scenarios package storm explorer, servers: false }
+          - { name: Servers, stages: real, servers: true }
+          - { name: Pods, stages: pods, servers: true }
     runs-on: ubuntu-24.04
     # A private repository's runner has only two cores, and the first run builds the servers that conda-forge doesn't have.
     timeout-minutes: 240
-    steps:
+    steps: &steps
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { persist-credentials: false, fetch-depth: 0 }
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with: { node-version: 24, cache: npm }
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        if: matrix.servers
         with: { go-version: 1.26.8, cache: false }
-      # Argo CD comes only from conda-forge. Without micromamba, its tests would be skipped.
+      # Argo CD comes only from conda-forge.
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        if: matrix.servers
         with: { micromamba-version: 2.9.0-0, init-shell: none, generate-run-shell: false }
       - id: servers
+        if: matrix.servers
         uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: ~/.cache/chatelaine/servers
           key: servers-${{ runner.arch }}-${{ hashFiles('test/real/servers/targets.ts', 'test/real/servers/omissions.ts', 'test/real/servers/*/go.mod', 'test/real/servers/*/main.go') }}
           restore-keys: servers-${{ runner.arch }}-
       - run: npm ci
-      - run: npm run servers
-      - if: steps.servers.outputs.cache-hit != 'true'
+      - if: matrix.servers
+        run: npm run servers
+      - if: matrix.servers && steps.servers.outputs.cache-hit != 'true'
         uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: ~/.cache/chatelaine/servers
           key: ${{ steps.servers.outputs.cache-primary-key }}
+      # This comes after the cache is saved, because the cache must have the pinned release.
+      # The list of releases also has those of the chart and of esoctl.
+      - name: Get the current External Secrets release
+        if: github.job == 'external-secrets'
+        run: |
+          project=external-secrets/external-secrets
+          tags=$(gh release list --repo "$project" --exclude-drafts --exclude-pre-releases --json tagName --jq '.[].tagName')
+          version=$(grep -Ex 'v[0-9]+\.[0-9]+\.[0-9]+' <<< "$tags" | sort -V | tail -n 1)
+          echo "::notice::Testing External Secrets ${version:?No release was found}"
+          folder=$RUNNER_TEMP/external-secrets
+          mkdir "$folder"
+          container=$(docker create "ghcr.io/$project:$version")
+          docker cp "$container:/bin/external-secrets" "$folder/external-secrets"
+          chmod +x "$folder/external-secrets"
+          curl --fail --silent --show-error --output "$folder/crds.yaml" "https://raw.githubusercontent.com/$project/$version/deploy/crds/bundle.yaml"
+          {
+            echo "CHATELAINE_TEST_EXTERNAL_SECRETS=$folder/external-secrets"
+            echo "CHATELAINE_TEST_EXTERNAL_SECRETS_FILES=$folder"
+          } >> "$GITHUB_ENV"
+        env:
+          GH_TOKEN: ${{ github.token }}
       # The completion scripts are tested in these shells.
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends zsh fish mariadb-server-core mariadb-client-core
       # The daily run and a release have no base. Neither has a first push, and a forced push may have dropped it.
@@ -57,9 +92,22 @@ jobs:
           fi | tee -a "$GITHUB_ENV"
         env:
           BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-      - run: .ci/run $TIER
-      # The tests with real pods need root, so the previous step skipped them.
-      - run: sudo env "PATH=$PATH:/usr/sbin" "XDG_CACHE_HOME=$HOME/.cache" "FULL_RUN=$FULL_RUN" .ci/run $TIER pods
+      - if: matrix.stages != 'pods'
+        run: .ci/run $TIER ${{ matrix.stages }}
+      # Real pods need root.
+      - if: matrix.stages == 'pods'
+        run: sudo env "PATH=$PATH:/usr/sbin" "XDG_CACHE_HOME=$HOME/.cache" "FULL_RUN=$FULL_RUN" "FAIL_ON_SKIP=$FAIL_ON_SKIP" .ci/run $TIER pods
+  # A new External Secrets release can appear without any commit, so it fails the daily run instead of a change or a release.
+  external-secrets:
+    name: Current External Secrets
+    if: github.event_name == 'schedule'
+    strategy:
+      matrix:
+        include:
+          - { stages: real, servers: true }
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    steps: *steps
   # An advisory can appear without any commit, so it fails the daily run instead of an unrelated change.
   audit:
     name: Audit

@@ -1,10 +1,12 @@
 import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { parseEnv } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { changesOf, releaseNotes, writeRelease } from '../../../scripts/release.ts';
 import { runStep } from '../../package/workflow-step.ts';
+import { targetNamed } from '../../real/servers/locate.ts';
 
 const changelog = `# Changelog
 
@@ -92,16 +94,68 @@ test('the test workflow installs micromamba before the servers, so that the Argo
   expect(commandsOf('tests.yaml', 'tests')).toMatch(/setup-micromamba@[0-9a-f]{40}\n.*npm run servers/s);
 });
 
+function readWorkflow(name: string) {
+  return parse(readFileSync(join(import.meta.dirname, '../../../.github/workflows', name), 'utf8'));
+}
+
 test('a release waits for every test job, also on real pods', () => {
-  const read = (name: string) =>
-    parse(readFileSync(join(import.meta.dirname, '../../../.github/workflows', name), 'utf8'));
-  expect(read('release.yaml').jobs).toMatchObject({
+  expect(readWorkflow('release.yaml').jobs).toMatchObject({
     tests: { uses: './.github/workflows/tests.yaml' },
     publish: { needs: 'tests' },
   });
-  const { audit: _daily, ...jobs } = read('tests.yaml').jobs;
+  const { audit: _audit, 'external-secrets': _current, ...jobs } = readWorkflow('tests.yaml').jobs;
   expect(Object.values(jobs).filter((job) => 'if' in job)).toEqual([]);
-  expect(commandsOf('tests.yaml', 'tests')).toMatch(/^\.ci\/run \$TIER\nsudo .* \.ci\/run \$TIER pods$/m);
+  expect(jobs.tests.steps.slice(-2)).toEqual([
+    {
+      if: "matrix.stages != 'pods'",
+      run: expect.stringMatching(/^\.ci\/run \$TIER \$\{\{ matrix\.stages }}$/),
+    },
+    { if: "matrix.stages == 'pods'", run: expect.stringMatching(/^sudo .* \.ci\/run \$TIER pods$/) },
+  ]);
+});
+
+test('the test workflow runs each stage in exactly one job', () => {
+  const script = readFileSync(join(import.meta.dirname, '../../../.ci/run'), 'utf8');
+  const [, all] = /^all=\(install (.*)\)$/m.exec(script);
+  const { include } = readWorkflow('tests.yaml').jobs.tests.strategy.matrix;
+  expect(include.flatMap(({ stages }) => stages.split(' ')).toSorted()).toEqual(all.split(' ').toSorted());
+});
+
+test('the test workflow fails on a skipped stage, also under sudo', async () => {
+  const env = { ...readWorkflow('tests.yaml').env, TIER: '--all' };
+  const stubs = 'sudo() { echo "$*"; }';
+  const { output } = await runStep('tests.yaml', 'sudo env', { cwd: import.meta.dirname, stubs, env });
+  expect(output).toContain(' FAIL_ON_SKIP=1 .ci/run --all pods');
+});
+
+test('the full run fails on a skipped stage', () => {
+  const { scripts } = JSON.parse(readFileSync(join(import.meta.dirname, '../../../package.json'), 'utf8'));
+  expect(scripts['test:full']).toContain('FAIL_ON_SKIP=1 ');
+});
+
+test('only the daily run tests the current External Secrets release, so it can’t block a release', () => {
+  const { tests, 'external-secrets': current } = readWorkflow('tests.yaml').jobs;
+  expect(current.if).toBe("github.event_name == 'schedule'");
+  expect(tests.steps.find(({ run }) => run?.includes('docker cp')).if).toBe(
+    "github.job == 'external-secrets'",
+  );
+});
+
+test('the daily run takes the newest External Secrets release, and not a release of its chart', async () => {
+  const cwd = mkdtempSync(join(tmpdir(), 'chatelaine-release-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const stubs = `
+    gh() { printf '%s\\n' helm-chart-2.10.0 v3.0.0-esoctl v2.9.1 v2.10.0; }
+    docker() { if [ "$1" = create ]; then echo "$2"; else echo "$2" >"$3"; fi; }
+    curl() { echo "$6" >"$5"; }`;
+  const env = { RUNNER_TEMP: cwd, GITHUB_ENV: join(cwd, 'env') };
+  expect(await runStep('tests.yaml', 'docker cp', { cwd, stubs, env })).toMatchObject({ code: 0 });
+  const set = parseEnv(readFileSync(env.GITHUB_ENV, 'utf8'));
+  const { programs, files, filesVariable } = targetNamed('external-secrets');
+  expect(readFileSync(set[programs[0].variable], 'utf8')).toMatch(/:v2\.10\.0:\/bin\/external-secrets$/m);
+  expect(readFileSync(join(set[filesVariable], files[0].to), 'utf8')).toContain(
+    '/v2.10.0/deploy/crds/bundle.yaml',
+  );
 });
 
 test.each([

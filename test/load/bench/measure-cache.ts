@@ -1,15 +1,13 @@
 import { freePort } from '../../../playground/free-port.ts';
 import { seedHomelab } from '../../../playground/kubernetes/seed.ts';
 import { seedSynthetic } from '../../../playground/kubernetes/seed-synthetic.ts';
-import { channels, people } from '../../../playground/slack/seed.ts';
-import type { SlackStandIn } from '../../../playground/slack/stand-in.ts';
 import { startWorld, type World } from '../../../playground/world.ts';
+import { ask, askOften } from './ask.ts';
 import { milliseconds, type Row } from './report.ts';
 import { type Child, pause, startChild, untilReady } from './start-child.ts';
 import { median, percentile } from './statistics.ts';
 
 const externalSecrets = 10_000;
-const warmUps = 5;
 /** With fewer samples, the p99 would be the slowest one. */
 const rounds = 300;
 
@@ -27,9 +25,9 @@ export async function measureFullCache(bundle: string): Promise<readonly Row[]> 
     await untilReady(port, bot);
     const ready = performance.now() - started;
     const idle = await settledMemory(bot);
-    const first = await ask(world.slack, '/secret list');
-    const all = await askOften(world.slack, '/secret list');
-    const some = await askOften(world.slack, '/secret list synthetic-07');
+    const { ms: first } = await ask(world.slack, '/secret list');
+    const all = await askOften(world.slack, '/secret list', rounds);
+    const some = await askOften(world.slack, '/secret list synthetic-07', rounds);
     const afterwards = await settledMemory(bot);
     await bot.stop();
     const plain = await memoryWithoutSettings(bundle, world, port);
@@ -71,7 +69,7 @@ function memoryRows(idle?: number, afterwards?: number, plain?: number): readonl
   return [
     {
       what,
-      measured: `${idle.toFixed(0)} MB at rest, ${afterwards.toFixed(0)} MB after ${2 * (warmUps + rounds) + 1} lists`,
+      measured: `${idle.toFixed(0)} MB at rest, ${afterwards.toFixed(0)} MB after the lists`,
       target: '< 150 MB',
       met: Math.max(idle, afterwards) < 150,
     },
@@ -91,35 +89,6 @@ export async function settledMemory(bot: Child): Promise<number | undefined> {
     last = now;
   }
   return last;
-}
-
-export async function askOften(
-  slack: SlackStandIn,
-  text: string,
-  samples = rounds,
-): Promise<readonly number[]> {
-  // A sorted list waits until every path is cached.
-  await ask(slack, '/secret list --sort age');
-  const times: number[] = [];
-  for (let round = -warmUps; round < samples; round += 1) {
-    const took = await ask(slack, text);
-    if (round >= 0) times.push(took);
-  }
-  return times;
-}
-
-/** From the slash command to its answer, which only the person sees. */
-export async function ask(slack: SlackStandIn, text: string): Promise<number> {
-  const began = performance.now();
-  const answered = new Promise<number>((resolve) => {
-    const stop = slack.onChange((change) => {
-      if (change.kind !== 'message' || change.onlyFor !== people.admin) return;
-      stop();
-      resolve(performance.now() - began);
-    });
-  });
-  await slack.say({ user: people.admin, channel: channels.platform, text });
-  return answered;
 }
 
 function describe(times: readonly number[]): string {

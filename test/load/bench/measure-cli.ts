@@ -1,5 +1,6 @@
 /** Compares the startup time of `--help` and `--version` with that of an empty Node script. */
 
+import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -15,7 +16,8 @@ export function timeProcess(args: readonly string[]): number {
 export async function measureCli(program: string): Promise<readonly Row[]> {
   const empty = join(dirname(program), 'empty.js');
   writeFileSync(empty, '');
-  return ['--help', '--version'].map((flag) => {
+  return Object.entries({ '--help': /\bsecret\b/, '--version': /\d+\.\d+\.\d+/ }).map(([flag, expected]) => {
+    assert.match(execFileSync(process.execPath, [program, flag], { encoding: 'utf8' }), expected);
     const pairs = Array.from(
       { length: 21 },
       () => [timeProcess([program, flag]), timeProcess([empty])] as const,

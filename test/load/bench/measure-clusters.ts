@@ -7,7 +7,8 @@ import { seedHomelab } from '../../../playground/kubernetes/seed.ts';
 import { seedSynthetic } from '../../../playground/kubernetes/seed-synthetic.ts';
 import { waitFor } from '../../../playground/wait-for.ts';
 import { startWorld, type World } from '../../../playground/world.ts';
-import { askOften, settledMemory } from './measure-cache.ts';
+import { askOften } from './ask.ts';
+import { settledMemory } from './measure-cache.ts';
 import { milliseconds, type Row } from './report.ts';
 import { startChild, untilReady } from './start-child.ts';
 import { median } from './statistics.ts';
@@ -86,7 +87,7 @@ async function sample(bundle: string, { world, clusters, port, watched }: Instal
     // The bot is ready without its remote clusters, so wait for those too.
     await waitFor(() => watched.size === clusters, 'the bot to load every cluster', 60_000);
     const start = performance.now() - began;
-    const list = median(await askOften(world.slack, '/secret list'));
+    const list = median(await askOften(world.slack, '/secret list', 300));
     return { start, list, memory: (await settledMemory(bot)) ?? Number.NaN };
   } finally {
     await bot.stop();

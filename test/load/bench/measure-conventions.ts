@@ -26,8 +26,10 @@ function scoringTime(size: number): number {
   const files = readers.map(({ file }) => file);
   const samples = Array.from({ length: 21 }, () => {
     const start = performance.now();
-    learnVaultPaths(readers, files).guess(jellyfin);
-    return performance.now() - start;
+    const [best] = learnVaultPaths(readers, files).guess(jellyfin).candidates;
+    const ms = performance.now() - start;
+    if (!best?.path.startsWith('media/jellyfin')) throw new Error(`the guess is wrong: ${best?.path}`);
+    return ms;
   });
   return median(samples);
 }

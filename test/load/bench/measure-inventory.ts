@@ -5,12 +5,14 @@ import { seedHomelab } from '../../../playground/kubernetes/seed.ts';
 import { seedSynthetic, syntheticPath } from '../../../playground/kubernetes/seed-synthetic.ts';
 import { homelab, type SeedSecret } from '../../../playground/vault/seed.ts';
 import { startWorld } from '../../../playground/world.ts';
-import { ask, askOften, settledMemory } from './measure-cache.ts';
+import { askOften, timeCompleteAnswer } from './ask.ts';
+import { settledMemory } from './measure-cache.ts';
 import { milliseconds, type Row } from './report.ts';
+import { sampleSize } from './sample-size.ts';
 import { startChild, untilReady } from './start-child.ts';
 import { median } from './statistics.ts';
 
-const sizes = [2_500, 10_000];
+const sizes = [sampleSize(2_500, 250), sampleSize(10_000, 1_000)];
 
 export async function measureInventory(bundle: string): Promise<readonly Row[]> {
   const samples: Sample[] = [];
@@ -68,7 +70,7 @@ export async function sampleList(bundle: string, size: number): Promise<Sample> 
   try {
     await untilReady(port, bot);
     const restMb = (await settledMemory(bot)) ?? Number.NaN;
-    const cold = await ask(world.slack, '/secret list --sort age');
+    const cold = await timeCompleteAnswer(world.slack, '/secret list --sort age');
     if (requests.reads < size) throw new Error('the list didn’t read every path');
     requests.reads = 0;
     const warm = median(await askOften(world.slack, '/secret list --sort age', 30));

@@ -83,7 +83,8 @@ function reportLeak(
     await say(`/secret rotate ${path} ITEM_1 --location vault-only`);
     const before = bot.cpuMs();
     const text = await say(`/secret leaked ${path} --location vault-only --confirm`);
-    if (vault.read(path)?.version !== 3) throw new Error(`the command failed: ${text}`);
+    if (vault.read(path)?.version !== 3 || !text.includes(`Replaced ${count} leaked values`))
+      throw new Error(`the command failed: ${text}`);
     await pause(afterwardsMs);
     return bot.cpuMs() - before;
   });

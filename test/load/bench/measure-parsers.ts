@@ -18,19 +18,29 @@ const aliases = (size: number): string =>
 const groups = (size: number): string =>
   `vault: { address: http://vault:8200, auth: { kubernetes: {} } }\ngroups:\n${lines(size, (index) => `  team-${index}: [U01]`)}`;
 
-const typedTimes = ['90 days', '1h30m', '1 hour and 30 minutes', '2026-12-01T14:00Z', '3 months'];
+const typedTimes = ['90 days', '1h30m', '1 hour and 30 minutes', '2026-12-01T14:00Z', '3 weeks'];
 
 /** A single duration is limited to 64 characters, so this input grows in the number of values instead. */
 const durations = (size: number): string =>
   lines(size, (index) => typedTimes[index % typedTimes.length] ?? '');
 
-const parseDurations = (text: string): unknown =>
-  text.split('\n').map((line) => [parseTypedDuration(line), parseTypedTime(line)]);
+const parseDurations = (text: string): boolean =>
+  text
+    .trimEnd()
+    .split('\n')
+    .every((line) => [parseTypedDuration(line), parseTypedTime(line)].some((each) => !('problem' in each)));
 
-const parsers: readonly (readonly [string, (size: number) => string, (text: string) => unknown])[] = [
-  ['a manifest, keys', wideMap, readDocuments],
-  ['YAML, aliases', aliases, parseYaml],
-  ['the configuration, groups', groups, (text) => checkFile(text, Configuration)],
+/** Returns whether the parser accepted the text. An error can end it early. */
+type Parse = (text: string) => boolean;
+
+const parsers: readonly (readonly [string, (size: number) => string, Parse])[] = [
+  ['a manifest, keys', wideMap, (text) => readDocuments(text) !== undefined],
+  [
+    'YAML, aliases',
+    aliases,
+    (text) => parseYaml(text).documents.every(({ problem }) => problem === undefined),
+  ],
+  ['the configuration, groups', groups, (text) => 'value' in checkFile(text, Configuration)],
   ['durations and dates', durations, parseDurations],
 ];
 
@@ -47,10 +57,10 @@ export function measureParsers(): readonly Row[] {
   });
 }
 
-function time(text: string, parse: (text: string) => unknown): number {
+function time(text: string, parse: Parse): number {
   const samples = Array.from({ length: 5 }, () => {
     const start = performance.now();
-    parse(text);
+    if (!parse(text)) throw new Error(`the parser refused the text that starts with ${text.slice(0, 20)}`);
     return performance.now() - start;
   });
   return median(samples);

@@ -11,7 +11,7 @@ export async function measurePods(
   group: 'rotation' | 'rollback' | 'issuer' | 'logins' | 'replace' | 'first-values',
 ): Promise<readonly Row[]> {
   const reason = await whyNoPods();
-  if (reason) return [{ what: 'real pods', measured: `skipped: ${reason}` }];
+  if (reason) throw new Error(reason);
   const folder = await mkdtemp(join(tmpdir(), 'chatelaine-bench-'));
   try {
     const rows = join(folder, 'rows.json');

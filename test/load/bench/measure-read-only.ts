@@ -86,7 +86,7 @@ export async function measureReadOnly(bundle: string): Promise<readonly Row[]> {
         })),
         ...(await timeTexts(
           [bundle, 'secret', 'status', 'media/jellyfin'],
-          [loading, 'newest version'],
+          [loading, 'every app has the newest version'],
           options,
         )),
       ]);

@@ -1,56 +1,66 @@
+import { namesOf, showEntry } from '../../../../playground/text-client.ts';
 import type { Replica } from '../../../real/servers/raft-vault.ts';
 import { until } from '../../../real/servers/until.ts';
 import { vaultCall } from '../../../real/support.ts';
 import { milliseconds, type Row } from '../report.ts';
 import { sampleSize } from '../sample-size.ts';
+import { pause } from '../start-child.ts';
 import { median, percentile } from '../statistics.ts';
 import { openWatchSite, type WatchSite } from './watch-site.ts';
 
-const rounds = sampleSize(8, 1);
+const rounds = sampleSize(8, 2);
 const sealed = 2_000;
 const crashed = 6_000;
+/** The default of `alerts.pollSeconds`. */
+const pollMs = 1_500;
 
-/** From the seal or the crash of Vault's active replica until its alert is in the channel, at the usual polling. */
+/**
+ * Times the alert about a seal and a crash of the active Vault node, at the usual polling. Each round has its own servers,
+ * because after a node's third outage the bot reports a restart loop, and no longer posts an alert at once.
+ */
 export async function measureDetection(): Promise<readonly Row[]> {
-  const world = await openWatchSite();
-  const { site } = world;
-  try {
-    await (await site.start()).ready;
-    const seals: number[] = [];
-    const crashes: number[] = [];
-    for (let round = 0; round < rounds; round += 1) {
-      seals.push(await detect(world, sealNow));
-      crashes.push(await detect(world, killNow, startAgain));
+  const seals: number[] = [];
+  const crashes: number[] = [];
+  for (let round = 0; round < rounds; round += 1) {
+    const world = await openWatchSite();
+    try {
+      const bot = await world.site.start();
+      await bot.ready;
+      await until(async () => bot.output().includes('"msg":"leading"'), { what: 'the bot to lead' });
+      // This lets the first poll finish, and spreads the samples over the polling interval.
+      const wait = (): Promise<void> => pause(pollMs * (1 + round / rounds));
+      await wait();
+      const sealedNode = await world.vault.active();
+      seals.push(await timeAlert(world, sealedNode, sealNow, 'is sealed'));
+      await world.vault.unseal(sealedNode);
+      await world.untilTold({ words: 'Recovery took' });
+      await wait();
+      crashes.push(await timeAlert(world, await world.vault.active(), killNow, 'can’t be reached'));
+    } finally {
+      await world.close();
     }
-    return [rowOf('a seal', seals, sealed), rowOf('a crash', crashes, crashed)];
-  } finally {
-    await world.close();
   }
+  return [rowOf('a seal', seals, sealed), rowOf('a crash', crashes, crashed)];
 }
 
-/** Loses the active replica; resolves as soon as it is seen to be lost. */
+/** Takes the active node down, and resolves as soon as it is seen to be down. */
 type Lose = (world: WatchSite, active: Replica) => Promise<void>;
 
-/** Milliseconds until the alert, after which all is brought back and the incident ended. */
-async function detect(world: WatchSite, lose: Lose, fix: Lose = async () => undefined): Promise<number> {
-  const active = await world.vault.active();
+/** Returns the milliseconds until the next alert. Throws unless it says that the node is in this state. */
+async function timeAlert(world: WatchSite, active: Replica, lose: Lose, state: string): Promise<number> {
   const before = world.alerts().length;
   await lose(world, active);
   const began = performance.now();
   await world.untilTold({ before });
   const took = performance.now() - began;
-  await fix(world, active);
-  await world.vault.unseal(active);
-  await world.untilTold({ words: 'Recovery took' });
+  const alert = showEntry(world.alerts()[before], namesOf(world.site.slack));
+  if (!alert.includes(`${active.name} ${state}`))
+    throw new Error(`the alert doesn't say that ${active.name} ${state}:\n${alert}`);
   return took;
 }
 
 async function killNow({ vault }: WatchSite, active: Replica): Promise<void> {
   await vault.kill(active);
-}
-
-async function startAgain({ vault }: WatchSite, active: Replica): Promise<void> {
-  await vault.start(active);
 }
 
 /** OpenBao takes a while from the request to the seal: it counts from when the replica says so itself. */

@@ -81,7 +81,7 @@ export async function requireGo(): Promise<string> {
   if (Number(/\bgo1\.(\d+)/.exec(stdout ?? '')?.[1]) >= oldestMinor) return 'go';
   if (!isInstalled(condaGo)) {
     if (!(await onPath('micromamba'))) throw new Error(install);
-    console.log(`go: installing ${condaGo.conda} from conda-forge`);
+    console.log(`go: installing ${condaGo.version} from conda-forge`);
     await installTarget(condaGo).catch((error: Error) => {
       throw new Error(`${install}\nThe install from conda-forge failed: ${error.message}`);
     });

@@ -7,7 +7,7 @@ import type { SlackStandIn } from '../../../playground/slack/stand-in.ts';
 const expected: Readonly<Record<string, RegExp>> = {
   list: /\b\d+ secrets\b/,
   status: /^(?!Can’t show).*synthetic-\d+\/app-\d+/,
-  todo: /\bneeds? (?:your )?attention/,
+  todo: /^(?!.*Can’t tell whether anything).*\bneeds? (?:your )?attention/,
 };
 
 /** A list that says this is faster than a complete one. */

@@ -25,6 +25,7 @@ test.each([
   ['/secret list', '/secret failed with the error "operation_timeout"'],
   ['/secret list', 'Can’t list secrets. You don’t have permission.'],
   ['/secret todo', '/secret failed with the error "operation_timeout"'],
+  ['/secret todo', '🟠 Can’t tell whether anything needs attention'],
   ['/secret status synthetic-01/app-00001', 'Can’t show the status of synthetic-01/app-00001.'],
 ])('%s isn’t timed if Slack shows: %s', async (command, text) => {
   await expect(ask(slackShowing(text), command)).rejects.toThrow('got the wrong answer');

@@ -2,6 +2,7 @@
 
 import { channels, people } from '../../../playground/slack/seed.ts';
 import type { SlackStandIn } from '../../../playground/slack/stand-in.ts';
+import { waitFor } from '../../../playground/wait-for.ts';
 
 /** What the answer to each `/secret` subcommand says if the command worked. */
 const expected: Readonly<Record<string, RegExp>> = {
@@ -25,6 +26,8 @@ interface Answer {
 export async function ask(slack: SlackStandIn, command: string): Promise<Answer> {
   const pattern = expected[command.split(' ')[1] ?? ''];
   if (pattern === undefined) throw new Error(`the right answer to ${command} isn't known`);
+  // Slack fails a command at once if the bot is reconnecting.
+  await waitFor(() => slack.connections > 0, 'the bot to connect to Slack', deadlineMs);
   const shown = Promise.withResolvers<{ readonly ts: string; readonly ms: number }>();
   const timer = setTimeout(() => shown.reject(new Error(`${command} got no answer`)), deadlineMs);
   const began = performance.now();

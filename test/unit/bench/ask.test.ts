@@ -5,6 +5,7 @@ import { ask, timeCompleteAnswer } from '../../load/bench/ask.ts';
 function slackShowing(text: string) {
   const listeners = new Set();
   return {
+    connections: 1,
     history: [{ ts: '1', versions: [{ text }] }],
     onChange(listener) {
       listeners.add(listener);

@@ -1,6 +1,6 @@
 /** Talks to the bot as a homelab's user, in one channel. */
 
-import pLimit from 'p-limit';
+import pLimit, { type LimitFunction } from 'p-limit';
 import type { Entry } from '../../../../playground/slack/shapes.ts';
 import type { SlackStandIn } from '../../../../playground/slack/stand-in.ts';
 import { namesOf, showEntry, stateOf } from '../../../../playground/text-client.ts';
@@ -19,18 +19,8 @@ export interface Message {
 /** Longer than every limit of the bot together. */
 const answerSeconds = 300;
 
-const noAnswer = '(no answer)';
-
-const fewAtOnce = pLimit(4);
-
-/** Some of the bot's deadlines are in real time. So views take turns, and one that a busy machine cut short is read again. */
-export async function readView(read: () => Promise<Message>, triesLeft = 3): Promise<Message> {
-  const view = await fewAtOnce(read);
-  const isCutShort =
-    view.text === noAnswer ||
-    /Couldn’t check|check every other path|timed out|Not all workloads were checked/.test(view.text);
-  return isCutShort && triesLeft > 1 ? readView(read, triesLeft - 1) : view;
-}
+/** Views take turns, because the fast clock shortens the timeouts of requests, which a burst would queue up. */
+export const readView: LimitFunction = pLimit(4);
 
 export class Chat {
   readonly #slack: SlackStandIn;
@@ -64,13 +54,9 @@ export class Chat {
     return this.reread(message);
   }
 
-  /** The bot gives Slack two real seconds to confirm the user, and otherwise does nothing. */
-  async ask(line: string, triesLeft = 3): Promise<Message> {
+  ask(line: string): Promise<Message> {
     const text = `/secret ${line}`;
-    const answer = await this.answerTo(text, () =>
-      this.#slack.say({ user: this.#user, channel: this.#channel, text }),
-    );
-    return answer.text.includes('(no_answer)') && triesLeft > 1 ? this.ask(line, triesLeft - 1) : answer;
+    return this.answerTo(text, () => this.#slack.say({ user: this.#user, channel: this.#channel, text }));
   }
 
   press({ entry, origin }: Message, label: string): Promise<Message> {
@@ -91,7 +77,7 @@ export class Chat {
       const last = changed.findLast((entry) => !isReceipt(entry) && entry.threadTs === undefined);
       return last && !changed.some(isBusy) ? this.read(origin, last) : undefined;
     });
-    return answer ?? { origin, state: 'warning', text: noAnswer, buttons: [] };
+    return answer ?? { origin, state: 'warning', text: '(no answer)', buttons: [] };
   }
 
   async openHome(): Promise<Message> {

@@ -62,7 +62,7 @@ test.each([
 
 /** Ways to start a real timer, each with the files that may use it. */
 const realTimers = [
-  { pattern: /AbortSignal\.timeout\b/, allowed: ['src/adapters/clients/vault/auth.ts'] },
+  { pattern: /AbortSignal\.timeout\b/, allowed: [] },
   {
     pattern: /\bset(?:Timeout|Interval)\b/,
     allowed: [

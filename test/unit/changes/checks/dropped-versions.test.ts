@@ -105,7 +105,12 @@ test.each([
 test.each([
   [6, true],
   [1, false],
-])('an undo to v%d threatens the old encryption key: %s', async (version, isDropped) => {
-  const card = await withOwnLimit('2.7.3').ask(`secret undo ${path} --version ${version} --dry-run`);
-  expect(shownText(card).includes('an old encryption key')).toBe(isDropped);
-});
+])(
+  'an undo to v%d, which pushes out v1, threatens the old encryption key: %s',
+  async (version, isDropped) => {
+    const harness = withOwnLimit('2.7.3');
+    harness.vault.store.entry(path).maxVersions = 7;
+    const card = await harness.ask(`secret undo ${path} --version ${version} --dry-run`);
+    expect(shownText(card).includes('an old encryption key')).toBe(isDropped);
+  },
+);

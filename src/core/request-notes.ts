@@ -169,6 +169,7 @@ const wording = {
   'generated-anyway': (problems) => `${problems.join(' ')} To enter a value instead, use --kind typed.`,
   'scheduled-anyway': (problems) => problems.join(' '),
   'key-not-delivered': (problems) => problems.join(' '),
+  'template-gap': (problems) => problems.join(' '),
   'unsupported-path': (problems) => problems.join(' '),
   'value-lost': (losses) => `${losses.join('. ')}, until the new value overwrites it.`,
   'encryption-key-lost': (losses) =>

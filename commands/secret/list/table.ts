@@ -1,5 +1,6 @@
 /** The table of `secret list`. */
 
+import { isGuessedGap } from '../../../src/changes/references/stuck.ts';
 import { lazyRows, type Table } from '../../../src/core/cards/card.ts';
 import { daysUntil } from '../../../src/core/expiry-date.ts';
 import { daysSince } from '../../../src/core/time.ts';
@@ -64,7 +65,7 @@ function problemOf(
 function stateCell(entry: Entry, listing: Listing): string {
   const [item] = entry.work.length < 2 ? entry.work : workOf([entry]);
   const label = item && workLabel(item);
-  const isCause = item?.kind === 'leaked' || item?.kind === 'key-missing';
+  const isCause = item?.kind === 'leaked' || item?.unmet?.some(({ reason }) => !isGuessedGap(reason));
   return (isCause ? label : problemOf(entry, listing)) ?? label ?? '';
 }
 

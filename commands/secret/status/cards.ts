@@ -1,7 +1,7 @@
 /** The cards of `secret status`. */
 
 import { visibilityFor } from '../../../src/changes/delivery/visible-state.ts';
-import { hasSecret } from '../../../src/changes/references/stuck.ts';
+import { hasSecret, isGuessedGap } from '../../../src/changes/references/stuck.ts';
 import { type Inventory, isVisible, type Visibility } from '../../../src/changes/verdict/inventory.ts';
 import {
   hiddenHolderLines,
@@ -229,7 +229,8 @@ function headlineOf(
   const visible = paths.some(({ lost }) => lost?.isCertain)
     ? []
     : unmet.filter((each) => isVisible(each, canSee));
-  return unmetTitle(name, visible) ?? failingTitle(name, verdict, canSee);
+  const certain = visible.filter(({ reason }) => !isGuessedGap(reason));
+  return unmetTitle(name, certain) ?? failingTitle(name, verdict, canSee) ?? unmetTitle(name, visible);
 }
 
 export function visibilityOf({ permissions, actor }: CommandContext, secret: Secret): Visibility {
@@ -391,7 +392,8 @@ function preventsSync({ facts, missing, lost }: PathStatus): boolean {
 }
 
 function syncActions(target: string, { outcome }: Verdict, unmet: Inventory): readonly Action[] {
-  if (outcome === 'success' || unmet.some((each) => causeOf(each) !== 'not-synced')) return [];
+  const isFutile = unmet.some((each) => causeOf(each) !== 'not-synced' && !isGuessedGap(each.reason));
+  if (outcome === 'success' || isFutile) return [];
   const command = botCommand('secret sync', { target });
   return [{ label: 'Sync', command, ...(outcome === 'incomplete' && { style: 'primary' as const }) }];
 }

@@ -53,6 +53,8 @@ export function withUnmet(unmet: Inventory, others: Inventory): Inventory {
 
 export function unmetTitle(name: string, [first]: Inventory): string | undefined {
   if (first === undefined) return undefined;
+  if (first.reason?.code === 'key-not-delivered' && first.reason.unused !== undefined)
+    return `${name}: ${first.name} may be missing ${listKeys(first.reason.unused)}`;
   const keys = lackedKeys(first.reason);
   if (keys.length > 0) return `${name}: ${first.name} doesn’t get ${listKeys(keys)}`;
   return first.reason?.code === 'template-ignores-values'

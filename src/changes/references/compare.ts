@@ -1,7 +1,13 @@
 /** Compares the keys that workloads need with those that their Secret will have. It does no I/O. */
 
 import { KeyName } from '../../core/names/names.ts';
-import type { KeysAt, SecretContents, SecretSync, SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type {
+  EmptiedKey,
+  KeysAt,
+  SecretContents,
+  SecretSync,
+  SyncedSecret,
+} from '../../core/ports/secret-sync.ts';
 import { isDormant, type Workload, type Workloads } from '../../core/ports/workloads.ts';
 import type { MissingKeyCause } from '../../core/reasons/references.ts';
 import { findMissingInputs, includesKey } from '../../keys/selection/missing.ts';
@@ -27,6 +33,8 @@ export interface MissingReference {
   readonly cause: MissingKeyCause;
   /** Set if its pods still start, with an empty directory in place of each key. */
   readonly isSubPath?: true;
+  /** Set if `keys` may be empty on purpose: the Vault keys that are read, but that the template doesn't use. */
+  readonly unused?: readonly string[];
 }
 
 export function findMissingReferences(
@@ -48,7 +56,7 @@ export function findMissingIn(
   const { requiredKeys = [], subPaths = [] } = workload;
   if (isDormant(workload) || (subPaths.length === 0 && isReadByName(reader, requiredKeys))) return [];
   const contents = secretSync.secretContents(reader, keysAt);
-  const emptied = contents.emptied?.keys ?? [];
+  const emptied = contents.emptied ?? [];
   if (subPaths.length + emptied.length === 0 && requiredKeys.every((key) => contents.keys.includes(key)))
     return [];
   const causeOf = (key: string): MissingKeyCause | undefined =>
@@ -67,11 +75,31 @@ export function findMissingIn(
       ...each,
       isSubPath: true as const,
     })),
-    ...group(
-      emptied.filter((key) => takesKey(workload, key)),
-      () => 'emptied',
+    ...groupEmptied(
+      { reader, workload },
+      emptied.filter(({ key }) => takesKey(workload, key)),
     ),
   ];
+}
+
+function groupEmptied(
+  { reader, workload }: Pick<MissingReference, 'reader' | 'workload'>,
+  emptied: readonly EmptiedKey[],
+): readonly MissingReference[] {
+  return [false, true].flatMap((isGuess) => {
+    const same = emptied.filter((each) => each.isGuess === isGuess);
+    if (same.length === 0) return [];
+    const unused = [...new Set(same.flatMap(({ inputs }) => inputs))].map(
+      (name) => reader.reads.find(({ secretKey }) => secretKey === name)?.property ?? name,
+    );
+    return {
+      reader,
+      workload,
+      keys: same.map(({ key }) => key),
+      cause: 'emptied',
+      ...(isGuess && { unused }),
+    };
+  });
 }
 
 /** Only Vault's key names show whether an empty line of such a template stands for a value. */

@@ -25,6 +25,7 @@ export function missingKeyReason({
   keys,
   cause,
   isSubPath,
+  unused,
 }: Omit<MissingReference, 'workload'>): Extract<Reason, { code: 'key-not-delivered' }> {
   const target = formatObjectName(reader);
   return {
@@ -34,6 +35,7 @@ export function missingKeyReason({
     keys: keys.slice(0, 10),
     cause,
     ...(isSubPath && { isSubPath }),
+    ...(unused && { unused: unused.slice(0, 10) }),
   };
 }
 
@@ -43,13 +45,15 @@ interface Unreached extends Pick<KeysAfterWrites, 'error'> {
 
 /**
  * Finds the workloads that lack any key of a Secret that the write changes (`changed`), because a template may have
- * renamed the written one. For the other Secrets, only a key that may have had the written value counts.
+ * renamed the written one. For the other Secrets, only a key that may have had the written value counts. So does a gap
+ * in a template, which keeps no pod from starting, unless the written keys are unknown.
  */
 export async function findUnreached(
   ports: Ports,
-  { keys: written = [], ...write }: VaultWrite,
+  write: VaultWrite,
   changed: readonly ObjectName[],
 ): Promise<Unreached> {
+  const { keys: written = [] } = write;
   const readers = ports.secretSync.readersOf(write.path);
   const find = (keysAt: KeysAt): readonly MissingReference[] =>
     readers.flatMap((reader) => findMissingReferences(ports, reader, keysAt));
@@ -60,7 +64,8 @@ export async function findUnreached(
   const missing = find(keysAt).flatMap((found) => {
     // A new app may get its other keys from the same request.
     const isAwaited = found.cause === 'not-in-vault' && found.reader.ready.status !== 'True';
-    if (names.has(formatObjectName(found.reader)) && !isAwaited) return found;
+    const dependsOnKey = isAwaited || (found.cause === 'emptied' && write.keys !== undefined);
+    if (names.has(formatObjectName(found.reader)) && !dependsOnKey) return found;
     const keys = keysWithOldValue(ports, found, { path: write.path, written }, keysAt);
     return keys.length === 0 ? [] : { ...found, keys };
   });
@@ -69,7 +74,7 @@ export async function findUnreached(
 
 function keysWithOldValue(
   { secretSync }: Ports,
-  { reader, workload, keys, cause }: MissingReference,
+  { reader, workload, keys, cause, unused }: MissingReference,
   { path, written }: { readonly path: VaultPath; readonly written: readonly KeyName[] },
   keysAt: KeysAt,
 ): readonly string[] {
@@ -78,10 +83,13 @@ function keysWithOldValue(
       .filter((read) => read.path === path && maySupply(read, key))
       .map(({ secretKey, prefix = '' }) => secretKey ?? `${prefix}${key}`),
   );
-  const { readKeys, emptied } = secretSync.secretContents(reader, keysAt);
+  const { readKeys, emptied = [] } = secretSync.secretContents(reader, keysAt);
+  const hidesValue = (key: string): boolean =>
+    emptied.some((each) => each.key === key && each.inputs.some((name) => supplied.includes(name)));
+  // An unused value is read by name, so no rewrite or other spelling can lead to it.
+  if (unused !== undefined) return keys.filter(hidesValue);
   const mayHoldValue = (key: string): boolean => {
-    if (cause === 'emptied')
-      return supplied.some((name) => reader.rewritesKeys ?? emptied?.inputs.includes(name));
+    if (cause === 'emptied') return hidesValue(key) || (reader.rewritesKeys === true && supplied.length > 0);
     // A key that isn't named after another value may have had this one under an earlier spec.
     const isOther = cause === 'not-in-vault' || [...readKeys, ...(keysAt(path) ?? [])].includes(key);
     return !isOther && supplied.length > 0 && workload.ready > 0;

@@ -26,6 +26,11 @@ export function lackedKeys(reason: Reason | undefined): readonly string[] {
   return reason?.code === 'secret-awaited' && reason.key !== undefined ? [reason.key] : [];
 }
 
+/** Whether a key only seems to be missing. Such a guess doesn't explain why a workload fails or is outdated. */
+export function isGuessedGap(reason: Reason | undefined): boolean {
+  return reason?.code === 'key-not-delivered' && reason.unused !== undefined;
+}
+
 export interface StuckReference {
   /** The Secret that the pod names. */
   readonly secret: string;

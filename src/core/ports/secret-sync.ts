@@ -121,8 +121,16 @@ export interface SecretContents {
   readonly readKeys: readonly string[];
   /** Whether its template certainly uses none of the values. */
   readonly ignoresValues: boolean;
-  /** The keys that the template fills without the value that is read for them, and the names of those values. */
-  readonly emptied?: { readonly keys: readonly string[]; readonly inputs: readonly string[] };
+  readonly emptied?: readonly EmptiedKey[];
+}
+
+/** A key of the Secret whose template seems to have lost a value. */
+export interface EmptiedKey {
+  readonly key: string;
+  /** The values that it may have been meant to hold, by their names in the template. */
+  readonly inputs: readonly string[];
+  /** Set if the gap isn't named after any of them, so that it may just be an empty setting. */
+  readonly isGuess: boolean;
 }
 
 /** The part of Vault that lists paths and keys. */

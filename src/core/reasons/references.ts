@@ -31,9 +31,23 @@ export type MissingKeyCause = keyof typeof causes;
 const cause = z.enum(Object.keys(causes) as [MissingKeyCause, ...MissingKeyCause[]]);
 
 export const referenceReasons = {
+  /** With `unused`, `keys` may be empty on purpose, or may have been meant to hold those Vault keys. */
   'key-not-delivered': withParameters(
-    { secret: text, target: text, keys: z.array(text), cause, isSubPath: z.literal(true).optional() },
-    ({ secret, target, keys, cause: why, isSubPath }) => {
+    {
+      secret: text,
+      target: text,
+      keys: z.array(text),
+      cause,
+      isSubPath: z.literal(true).optional(),
+      unused: z.array(text).optional(),
+    },
+    ({ secret, target, keys, cause: why, isSubPath, unused }) => {
+      if (unused !== undefined) {
+        const it = plural(unused.length, 'it', 'them');
+        return {
+          it: `may be missing ${listKeys(unused)}: ${target} reads ${it} from Vault, but its template doesn’t use ${it}, and has an empty value in ${listKeys(keys)}. If a Helm chart renders the template, escape its braces. If the empty value is intended, remove ${listKeys(unused)} from the ExternalSecret`,
+        };
+      }
       const what = `${listKeys(keys)} from Secret ${secret}`;
       const need = why === 'emptied' ? `takes ${what}, but` : `needs ${what} to start a pod, but`;
       const mount = `mounts ${what} by subPath. A new pod gets an empty directory instead, because`;

@@ -1,6 +1,7 @@
 /** Presents what an overview knows about apps besides their to-do items. */
 
 import { formatWorkload } from '../../changes/delivery/state.ts';
+import { isGuessedGap } from '../../changes/references/stuck.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card, Text } from '../../core/cards/card.ts';
 import { formatObjectName } from '../../core/names/names.ts';
@@ -21,6 +22,7 @@ export function unexplainedFailures(overviews: readonly Overview[]): readonly Fa
   const lacking = new Set(
     overviews
       .flatMap(({ open }) => open.flatMap(({ unmet = [] }) => unmet))
+      .filter(({ reason }) => !isGuessedGap(reason))
       .map(({ workload }) => formatWorkload(workload)),
   );
   return distinctWorkloads(overviews.flatMap(({ failing }) => failing)).filter(

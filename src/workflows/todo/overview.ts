@@ -4,6 +4,7 @@ import { findOutdated } from '../../changes/apps/outdated.ts';
 import { type AppSurvey, observedIn } from '../../changes/apps/survey.ts';
 import { findHealthProblem, type HealthLimits } from '../../changes/delivery/observe-pods.ts';
 import type { ReadingContext } from '../../changes/reading/servers.ts';
+import { isGuessedGap } from '../../changes/references/stuck.ts';
 import type { Clock } from '../../core/clock.ts';
 import { type FailureReason, isFailure } from '../../core/reasons/pods.ts';
 import type { Context } from '../../engine/operation.ts';
@@ -45,7 +46,10 @@ export async function readOverview(
   const failing = findFailing(context, survey);
   const explained = new Set([
     ...[...work.open, ...work.dismissed]
-      .filter(({ kind }) => explainsOldValue.includes(kind))
+      .filter(
+        ({ kind, unmet }) =>
+          explainsOldValue.includes(kind) && !unmet?.every(({ reason }) => isGuessedGap(reason)),
+      )
       .flatMap(({ readers }) => readers),
     ...failing.map(({ workload }) => workload),
   ]);

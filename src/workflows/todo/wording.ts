@@ -1,6 +1,7 @@
 /** Presents an item of the to-do list as text or as data. */
 
 import { formatWorkload } from '../../changes/delivery/state.ts';
+import { isGuessedGap } from '../../changes/references/stuck.ts';
 import { capitalise, formatMarkup, type Link, mentionActor, type Text } from '../../core/cards/card.ts';
 import { quoted } from '../../core/cards/message.ts';
 import type { ResultEntry } from '../../core/result/schema.ts';
@@ -15,6 +16,7 @@ import { findPinnedVersion } from './pinned.ts';
 
 export function workLabel({ kind, isBeingChecked, unmet }: WorkItem): string {
   if (unmet?.every(({ keys, isStuck }) => isStuck && keys.length === 0)) return 'Secret missing';
+  if (unmet?.every(({ reason }) => isGuessedGap(reason))) return 'key may be missing';
   return isBeingChecked ? 'being checked' : kindsOfWork[kind].label;
 }
 

@@ -140,6 +140,60 @@ test('an emptied template line over an extracted path is failing, and a restart 
   await remove('emptied');
 });
 
+/** Its template has an empty setting, and doesn't use OLD_TOKEN. */
+function putEmptySetting(namespace: string, annotations = {}): void {
+  const data = ['SESSION_SECRET', 'OLD_TOKEN'].map((key) => ({
+    secretKey: key,
+    remoteRef: { key: `${namespace}/shop`, property: key },
+  }));
+  const template = { data: { SESSION_SECRET: '{{ .SESSION_SECRET }}', URL_BASE: '' } };
+  putSecret(namespace, { dataFrom: undefined, data, target: { template } }, annotations);
+}
+
+async function deployEmptySetting(namespace: string): Promise<void> {
+  world.vault.write(`${namespace}/shop`, { SESSION_SECRET: 'first', OLD_TOKEN: 'old' }, 'ada');
+  putEmptySetting(namespace);
+  await expect
+    .poll(() => world.kubernetes.secretValue(namespace, 'shop', 'SESSION_SECRET'), soon)
+    .toBe('first');
+  putWorkload(namespace, ['SESSION_SECRET', 'URL_BASE']);
+  await expectEveryView(namespace, 'may be missing OLD_TOKEN');
+}
+
+test('an empty setting is only a hint for the keys that it can’t hide', async () => {
+  await deployEmptySetting('blank');
+  const rotated = await ask(world, '/secret rotate blank/shop SESSION_SECRET --location vault-only');
+  expect(rotated.state, rotated.text).toBe('success');
+  expect(rotated.text).toContain('may be missing OLD_TOKEN');
+  expect((await ask(world, '/secret sync blank/shop --restart')).state).toBe('success');
+  await ask(world, '/secret leaked blank/shop SESSION_SECRET --confirm');
+  expect(await textOf('todo blank --kind leaked')()).not.toContain('SESSION_SECRET');
+  expect(await textOf('rotate blank/shop OLD_TOKEN --location vault-only')()).toContain('Run it anyway?');
+  await remove('blank');
+});
+
+test('an empty setting doesn’t hide an older value, whose sync may concern the unused key', async () => {
+  await deployEmptySetting('older');
+  world.vault.write('older/shop', { SESSION_SECRET: 'second', OLD_TOKEN: 'new' }, 'ada');
+  putEmptySetting('older', { 'force-sync': 'second' });
+  await expect.poll(textOf('todo older'), soon).toContain('is still using an older value');
+  const synced = await pressAndSee(world, (await ask(world, '/secret status older/shop')).entry, 'Sync');
+  expect(synced.state, synced.text).toBe('warning');
+  expect(synced.text).toContain('may be missing OLD_TOKEN');
+  await remove('older');
+});
+
+test('an empty setting doesn’t hide a crash', async () => {
+  world.kubernetes.setBehavior('down/shop', { crashes: 'always' });
+  await deployEmptySetting('down');
+  await expect.poll(textOf('todo down'), soon).toContain('Deployment down/shop is failing');
+  expect(await textOf('list down')()).toContain('workload failing');
+  expect(
+    (await textOf('status down/shop')()).split('\n').find((line) => line.includes('down/shop')),
+  ).toContain('failing');
+  await remove('down');
+});
+
 test('a wrong store is in every view, for those who may see its namespace', async () => {
   await deploy('store');
   putSecret('store', { secretStoreRef: { kind: 'ClusterSecretStore', name: 'valut' } });

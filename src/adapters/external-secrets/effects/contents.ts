@@ -2,7 +2,7 @@
 
 import { lettersOf } from '../../../core/closest-match.ts';
 import type { ObjectName } from '../../../core/names/names.ts';
-import type { KeysAt, SecretContents } from '../../../core/ports/secret-sync.ts';
+import type { EmptiedKey, KeysAt, SecretContents } from '../../../core/ports/secret-sync.ts';
 import type { Reference, SecretSummary } from '../external-secret.ts';
 import { rawPath } from '../key-paths.ts';
 import { parsePath } from '../names.ts';
@@ -69,12 +69,15 @@ function applyTemplate(summary: SecretSummary, values: TracedValue): SecretConte
 /** What Helm leaves of a template line whose braces weren't escaped, in `data` or in a YAML map. */
 const emptyLine = /^(?:[\w.-]+:\s)?\s*(?:""\s*|''\s*)?$/;
 
-/** The same inside a file or a URL, as in `token: ""` or `user:@host`. Base64 can end in `=` too, so that needs the name. */
-function hasGap(text: string, inputs: readonly string[]): boolean {
-  const assigned = [...text.matchAll(/([\w.-]{1,253})=(?:""|'')?$/gm)].map(([, name = '']) =>
-    name.toLowerCase(),
+/** The same inside a file or a URL, as in `token: ""` or `user:@host`. */
+const gapInText = /: (?:""|'')?$|:@/m;
+
+/** Base64 can end in `=` too, so an assignment only counts with a value's name. */
+function hasGapNamedAfter(text: string, inputs: readonly string[]): boolean {
+  const names = new Set(inputs.map(lettersOf));
+  return [...text.matchAll(/([\w.-]{1,253})(?:=|: )(?:""|'')?$/gm)].some(([, name = '']) =>
+    names.has(lettersOf(name)),
   );
-  return /: (?:""|'')?$|:@/m.test(text) || inputs.some((name) => assigned.includes(name.toLowerCase()));
 }
 
 /** An empty line may be deliberate, unless a value of its name is read, or one that is read by name is never used. */
@@ -83,22 +86,30 @@ function findEmptied(
   data: TracedValue,
   readKeys: readonly string[],
   ignoresValues: boolean,
-): SecretContents['emptied'] {
+): readonly EmptiedKey[] {
   const empty = namesOf(data).filter((key) => emptyLine.test(data.fields?.get(key)?.text ?? '…'));
-  if (ignoresValues) return { keys: empty.length > 0 ? empty : namesOf(data), inputs: readKeys };
-  const inputs = references
+  if (ignoresValues)
+    return (empty.length > 0 ? empty : namesOf(data)).map((key) => ({
+      key,
+      inputs: readKeys,
+      isGuess: false,
+    }));
+  const unused = references
     .flatMap((each) => (each.how === 'data' ? (each.secretKey ?? []) : []))
     .filter((name) => used?.includes(name) === false && !empty.includes(name));
   const namesakesOf = (key: string): readonly string[] =>
     readKeys.filter(
       (name) => name === key || (used?.includes(name) === false && lettersOf(name) === lettersOf(key)),
     );
-  if (inputs.length === 0)
-    return { keys: empty.filter((key) => namesakesOf(key).length > 0), inputs: empty.flatMap(namesakesOf) };
-  const keys = namesOf(data).filter(
-    (key) => empty.includes(key) || hasGap(templateTexts?.data[key] ?? '', inputs),
-  );
-  return { keys, inputs };
+  return namesOf(data).flatMap((key) => {
+    const isEmpty = empty.includes(key);
+    const namesakes = isEmpty ? namesakesOf(key) : [];
+    if (namesakes.length > 0) return { key, inputs: [...namesakes, ...unused], isGuess: false };
+    if (unused.length === 0) return [];
+    const text = templateTexts?.data[key] ?? '';
+    const isNamed = hasGapNamedAfter(text, unused);
+    return isEmpty || isNamed || gapInText.test(text) ? { key, inputs: unused, isGuess: !isNamed } : [];
+  });
 }
 
 function namesOf({ fields }: TracedValue): readonly string[] {

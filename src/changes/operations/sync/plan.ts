@@ -147,7 +147,10 @@ export async function planSync(
   const parsing = await Promise.all(paths.map((each) => findUnverifiedParsing(context, each)));
   const restarted = consumers.map(({ reader }) => reader);
   const unreached = await Promise.all(
-    paths.map(({ path }) => findUnreached(context, { path, keys: [] }, restarted)),
+    // `others` covers the keys that are known to have changed.
+    versions.map(({ path, isProven, partial }) =>
+      findUnreached(context, { path, keys: isProven || partial ? [] : undefined }, restarted),
+    ),
   );
   const unheld = await planDelivery(
     context,

@@ -7,13 +7,14 @@ import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
 import { formatWorkload } from '../../../changes/delivery/state.ts';
 import { findUnreached, missingKeyReason } from '../../../changes/references/holders.ts';
 import { type KeysAfterWrites, readKeysAfter } from '../../../changes/references/key-names.ts';
+import { isGuessedGap } from '../../../changes/references/stuck.ts';
 import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
 import type { KeysAt } from '../../../core/ports/secret-sync.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import type { GatedChange } from '../../../engine/gate.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import type { LackingWorkload } from '../../../keys/refusals/refusal.ts';
-import type { GuardFinding } from '../guard.ts';
+import type { GuardContext, GuardFinding } from '../guard.ts';
 
 type Change = Pick<GatedChange, 'writes' | 'syncs' | 'restarts'>;
 
@@ -21,10 +22,16 @@ type Context = Omit<PlanContext, 'secrets' | 'settings'>;
 
 interface MissingKeys extends Omit<KeysAfterWrites, 'keysAt'> {
   readonly missing: readonly (LackingWorkload & Pick<GuardFinding, 'subject'>)[];
+  /** Guesses about keys that the change doesn't write. */
+  readonly hints: readonly LackingWorkload[];
 }
 
-export async function missingKey(change: Change, context: Context): Promise<readonly GuardFinding[]> {
-  const { missing, error, isDenied } = await findKeysThatWorkloadsLack(change, context);
+export async function missingKey(
+  change: Change,
+  context: Context & Pick<GuardContext, 'addNote'>,
+): Promise<readonly GuardFinding[]> {
+  const { missing, hints, error, isDenied } = await findKeysThatWorkloadsLack(change, context);
+  for (const { holder } of hints) if (holder) context.addNote?.('template-gap', describeHolder(holder));
   const found = missing.map(
     ({ subject, holder }): GuardFinding => ({
       code: 'key-not-delivered',
@@ -50,23 +57,31 @@ export async function findKeysThatWorkloadsLack(change: Change, context: Context
       findUnreached(context, { path, keys: [...generated, ...entered] }, change.syncs),
     );
   const [ofRestarts, ...ofWrites] = await Promise.all([findUnmetAfter(change, context), ...unreached]);
-  const found = [
-    ...ofWrites
-      .flatMap(({ missing }) => missing)
-      .map(({ workload, ...missing }) => ({
-        workload,
-        secret: missing.reader.targetSecret,
-        keys: missing.keys,
-        reason: missingKeyReason(missing),
-      })),
-    ...ofRestarts.unmet,
-  ].map(({ workload, secret, keys, reason }) => {
+  const ofWritten = ofWrites
+    .flatMap(({ missing }) => missing)
+    .map(({ workload, ...missing }) => ({
+      workload,
+      secret: missing.reader.targetSecret,
+      keys: missing.keys,
+      reason: missingKeyReason(missing),
+    }));
+  const { guesses = [], certain = [] } = Object.groupBy(ofRestarts.unmet, ({ reason }) =>
+    isGuessedGap(reason) ? 'guesses' : 'certain',
+  );
+  const toLacking = ({
+    workload,
+    secret,
+    keys,
+    reason,
+  }: Omit<UnmetReference, 'readers'>): MissingKeys['missing'][number] => {
     const name = formatWorkload(workload);
     const isVisible = context.permissions.allows(context.actor, 'read', { namespace: workload.namespace });
     return { subject: `${name} ${keys.join() || secret}`, holder: isVisible ? { name, reason } : undefined };
-  });
+  };
+  const missing = uniqueBy([...ofWritten, ...certain].map(toLacking), ({ subject }) => subject);
   return {
-    missing: uniqueBy(found, ({ subject }) => subject),
+    missing,
+    hints: guesses.map(toLacking).filter(({ subject }) => !missing.some((each) => each.subject === subject)),
     error: [ofRestarts, ...ofWrites].find(({ error }) => error)?.error,
     isDenied: ofRestarts.isDenied,
   };

@@ -13,6 +13,9 @@ import {
 import { findUnreachedHolders, missingKeyReason } from '../../../../src/changes/references/holders.ts';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
 import { describeReason } from '../../../../src/core/reasons/reason.ts';
+import { referenceReasons } from '../../../../src/core/reasons/references.ts';
+import { schemaOfReasons } from '../../../../src/core/reasons/table.ts';
+import { parseStored } from '../../../../src/engine/records/unknown-fields.ts';
 import { objectName, workload } from '../../../support/fake-cluster.ts';
 import { identity, secretSummary, store } from '../../adapters/manifests.ts';
 
@@ -291,6 +294,39 @@ test.each([
   expect(holders.map(({ reason }) => [reason.cause, reason.keys])).toEqual(
     Array.from({ length: count }, () => ['emptied', [line]]),
   );
+});
+
+const emptySetting = byName({ ...used, URL_BASE: '' });
+
+test.each<[string, object, string[] | undefined, number]>([
+  ['an empty setting, and another key', emptySetting, ['USED'], 0],
+  ['an empty setting, and the unused key', emptySetting, ['USED', 'OLD'], 1],
+  ['an empty setting, and unknown keys', emptySetting, undefined, 1],
+  ['a file’s empty setting, and another key', byName({ file: 'a: {{ .USED }}\nb: ""' }), ['USED'], 0],
+  ['a line named after the unused key, and another key', byName({ ...used, OLD: '' }), ['USED'], 0],
+  ['a setting spelled like the written key', byName({ ...used, used: '' }), ['USED'], 0],
+])('whether a gap concerns a write that changes the Secret: %s', async (_, spec, keys, count) => {
+  const { ports } = openApp(spec, wholeSecret);
+  const readersOf = (path) =>
+    ports.secretSync.readersOf(path).map((each) => ({ ...each, ready: { status: 'True' } }));
+  const synced = { ...ports, secretSync: { ...ports.secretSync, readersOf } };
+  expect(await findUnreachedHolders(synced, { path: 'app/app', keys }, [name])).toHaveLength(count);
+});
+
+test.each<[object, string[] | undefined]>([
+  [{ ...used, URL_BASE: '' }, ['OLD']],
+  [{ file: 'url: ""\nused: {{ .USED }}' }, ['OLD']],
+  [{ file: 'old: ""\nused: {{ .USED }}' }, undefined],
+  [{ ...used, old: '' }, undefined],
+])('the gap in %j is a guess about %j', (lines, unused) => {
+  expect(openApp(byName(lines), wholeSecret).missing.map((each) => each.unused)).toEqual([unused]);
+});
+
+test('a guess names the key as Vault does, and a release that doesn’t know a field still reads the reason', () => {
+  const spec = { ...emptySetting, data: [entry('token', 'OLD'), entry('USED')] };
+  const reason = missingKeyReason(openApp(spec, wholeSecret).missing[0]);
+  expect(describeReason(reason)).toMatch(/may be missing .?OLD\b.*URL_BASE/);
+  expect(parseStored(schemaOfReasons(referenceReasons), { ...reason, later: ['OLD'] })).toEqual(reason);
 });
 
 const renamedFile = byName({ 'config.yml': '{{ .OLD }}{{ .USED }}' });

@@ -19,6 +19,7 @@ export const formatCommand: ShellFormatter = createShellFormatter(commands);
 export const ownFolder: string = join(import.meta.dirname, '..');
 export const terminal: ProcessOutput = openProcessOutput(process.env, formatCommand, ownFolder);
 let quietInput: QuietInput | undefined;
+let stoppedBy: NodeJS.Signals | undefined;
 
 /** A script that captures the result still has the terminal as its input. */
 export function isInTerminal(): boolean {
@@ -27,8 +28,10 @@ export function isInTerminal(): boolean {
 
 /** Returns undefined if standard input isn't a terminal. Like a terminal, it signals the whole process group. */
 export function quietTerminal(): QuietInput | undefined {
-  if (process.stdin.isTTY)
-    quietInput ??= new QuietInput(process.stdin, terminal.writeError, (signal) => process.kill(0, signal));
+  if (process.stdin.isTTY && quietInput === undefined) {
+    quietInput = new QuietInput(process.stdin, terminal.writeError, (signal) => process.kill(0, signal));
+    process.once('exit', () => quietInput?.reportDiscarded());
+  }
   return quietInput;
 }
 
@@ -51,8 +54,16 @@ export function startOptions(): { readonly clock: Clock; readonly log: Log; read
 /** Returns a signal that is aborted when the user presses Ctrl-C, or the process is told to stop. */
 export function abortOnStop(reason: () => ChatelaineError = interrupted): AbortSignal {
   const stop = new AbortController();
-  void stopSignal().then(() => stop.abort(reason()));
+  void stopSignal().then((signal) => {
+    stoppedBy = signal;
+    stop.abort(reason());
+  });
   return stop.signal;
+}
+
+/** Ctrl-C means that a person has changed their mind. SIGTERM, as from `timeout`, only ends the process. */
+export function wasCtrlC(): boolean {
+  return stoppedBy === 'SIGINT';
 }
 
 function interrupted(): ChatelaineError {

@@ -141,6 +141,7 @@ export async function assemble(
     owner,
     leaseSeconds: configuration.operations.leaseSeconds,
     takesOver: signer === 'bot',
+    wasCtrlC: options.wasCtrlC,
     answer,
     onEnd: metrics?.countOperation,
   });

@@ -5,6 +5,7 @@ import type { Call } from '../core/async/call.ts';
 import { retryWhileUnavailable } from '../core/async/retry.ts';
 import type { Card, CardState } from '../core/cards/card.ts';
 import type { Clock } from '../core/clock.ts';
+import type { ChatelaineError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor, VaultPath } from '../core/names/names.ts';
 import type { Permit } from '../core/permit.ts';
@@ -227,8 +228,11 @@ export interface StepContext<State> extends Context {
   isCancelled(subject: string): Promise<boolean>;
   /** Stores what `isCancelled` looks for, in the requester's name. Returns false if it was already stored. */
   cancel(operationId: string, subject: string, call?: Call): Promise<boolean>;
-  /** Runs `work` for a few seconds if the CLI is stopping, as after Ctrl-C. A failure is only logged. */
-  ifInterrupted(work: (call: Call) => Promise<void>): Promise<void>;
+  /**
+   * Runs `work` for a few seconds if Ctrl-C is stopping the CLI. If it returns an error, the CLI reports that one. A
+   * failure is only logged.
+   */
+  afterCtrlC(work: (call: Call) => Promise<ChatelaineError | undefined>): Promise<void>;
   /** Returns the operation's call with a deadline. */
   within(milliseconds: number): Call;
 }

@@ -5,7 +5,7 @@ import { type Call, withDeadline } from '../core/async/call.ts';
 import { poll } from '../core/async/poll.ts';
 import type { Card } from '../core/cards/card.ts';
 import { internalError } from '../core/cards/error-card.ts';
-import { describeUnknown, errorBeforeChange, isKnownError } from '../core/errors.ts';
+import { type ChatelaineError, describeUnknown, errorBeforeChange, isKnownError } from '../core/errors.ts';
 import type { ViewName } from '../core/ports/fleet.ts';
 import type { NoteCode } from '../core/request-notes.ts';
 import { describeDuration } from '../core/time.ts';
@@ -52,6 +52,8 @@ export interface RunOptions extends RunMessageOptions {
   readonly createDataCheck?: CreateDataCheck;
   /** Whether this process takes over the operations of dead pods, and watches ended ones. The CLI doesn't. */
   readonly takesOver: boolean;
+  /** Whether the CLI is stopping because of Ctrl-C. */
+  readonly wasCtrlC?: (() => boolean) | undefined;
   readonly claim: (request: Parameters<Operations['claim']>[0], call: Call) => Promise<boolean>;
   readonly onEnd?: (ended: EndedOperation) => void;
 }
@@ -141,6 +143,8 @@ class OperationRun {
   #heldLocks: JournalEntry['locks'];
   /** A permit only counts under the locks with which it was given. */
   #passGate: StepGate | undefined;
+  /** Replaces the shutdown's own error, which promises that a bot pod will resume the operation. */
+  #ctrlCError: ChatelaineError | undefined;
 
   constructor(options: RunOptions, operation: Operation, journal: Journal, shutdownCall: Call) {
     this.#options = options;
@@ -485,7 +489,7 @@ class OperationRun {
           { id: cancellationId(id, subject), kind: 'cancel', actor, requestId, replyTo },
           call,
         ),
-      ifInterrupted: (work) => this.#ifInterrupted(work),
+      afterCtrlC: (work) => this.#afterCtrlC(work),
       within: (milliseconds) => ({
         ...this.#call,
         signal: withDeadline(
@@ -498,14 +502,15 @@ class OperationRun {
     };
   }
 
-  async #ifInterrupted(work: (call: Call) => Promise<void>): Promise<void> {
-    const { takesOver, log } = this.#options;
-    if (takesOver || this.#journal.entry.actor.id !== 'terminal' || !this.#shutdownCall.signal.aborted)
-      return;
+  async #afterCtrlC(work: Parameters<StepContext<State>['afterCtrlC']>[0]): Promise<void> {
+    const { wasCtrlC, log } = this.#options;
+    if (!this.#shutdownCall.signal.aborted || wasCtrlC?.() !== true) return;
     const { signal } = withDeadline(new AbortController().signal, 3_000, 'stopping');
-    await work({ ...this.#shutdownCall, signal }).catch((error: unknown) =>
-      log.warn({ ...this.#fields(), reason: describeUnknown(error) }, 'interruption not saved'),
-    );
+    try {
+      this.#ctrlCError = await work({ ...this.#shutdownCall, signal });
+    } catch (error) {
+      log.warn({ ...this.#fields(), reason: describeUnknown(error) }, 'interruption not saved');
+    }
   }
 
   /**
@@ -541,7 +546,7 @@ class OperationRun {
 
   #toStoredErrorOrRethrow(error: unknown): JournalEntry['fault'] {
     const signal = this.#call.signal;
-    if (signal.aborted) throw signal.reason as Error;
+    if (signal.aborted) throw this.#ctrlCError ?? (signal.reason as Error);
     if (isKnownError(error, 'lease-lost')) throw error;
     const reported = isKnownError(error) ? error : internalError(`${this.#operation.kind} ${this.#id}`);
     if (!isKnownError(error))

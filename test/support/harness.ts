@@ -158,6 +158,7 @@ export function openHarness(
     readonly schedule?: Schedule;
     /** Whether the bot watches ended operations and resumes others. By default, only a second instance does. */
     readonly watches?: boolean;
+    readonly wasCtrlC?: () => boolean;
     /** Whether operations stop after lost data. This reads a Lease every second. */
     readonly checksData?: boolean;
     readonly worker?: FakeWorker;
@@ -227,6 +228,7 @@ export function openHarness(
     owner: over === undefined ? 'test' : 'other',
     leaseSeconds: (options.leaseSeconds ?? 15) * haste,
     takesOver: options.watches ?? over !== undefined,
+    wasCtrlC: options.wasCtrlC,
   });
   const store = createRequestStore({
     records: recordsIn(leases, { clock }),

@@ -39,6 +39,8 @@ export interface StartOptions {
   readonly readValueFile?: ValueFiles['read'];
   /** Only with `--own-login`, and without a configuration file. */
   readonly promptForValues?: ValueFiles['prompt'];
+  /** Whether the CLI is stopping because of Ctrl-C. */
+  readonly wasCtrlC?: () => boolean;
   /** Only in the CLI without a configuration file. */
   readonly own?: OwnAccess | undefined;
 }

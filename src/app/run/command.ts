@@ -26,6 +26,7 @@ import {
   terminal,
   terminalLog,
   userFolder,
+  wasCtrlC,
 } from '../../process.ts';
 import { loadConfiguration } from '../../setup/config/load.ts';
 import { restoreWithOwnLogin } from '../connect/own-login.ts';
@@ -85,12 +86,13 @@ function reportsLeakWithoutBot(options: CliOptions): boolean {
   return isReport && options.output === 'text' && hasNoConfiguration(options);
 }
 
-/** Even with `--yes`, a change may ask for a value. Any other command leaves what is typed ahead to the shell. */
+/** Only for a command that is sure to ask. Any other leaves what is typed ahead to the shell, unless a question comes up. */
 function silenceBeforeQuestions(options: CliOptions): void {
   const { name, rawArgs, isDryRun } = previewRequest(commands, options.words);
   const isChange = !isDryRun && isForOwnLogin(name, rawArgs);
-  if (isChange && options.ownLogin && hasNoConfiguration(options) && isInTerminal())
-    quietTerminal()?.silence();
+  const needsValue = name === 'secret set' && rawArgs['fromFile'] === undefined;
+  const asks = options.ownLogin !== undefined && (!options.ownLogin.yes || needsValue);
+  if (isChange && asks && hasNoConfiguration(options) && isInTerminal()) quietTerminal()?.silence();
 }
 
 function useConfiguration(file: string): CliMode {
@@ -114,7 +116,12 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
     });
   // The copy must reach the same Vault as the rest of this mode, which ignores an agent.
   const runWrite: RunWrite = (line, stop) =>
-    loadAndWrite(cluster, line, AbortSignal.any([signal, stop]), withoutAgent(process.env));
+    loadAndWrite(
+      cluster,
+      ownLogin.yes ? [...line, '--yes'] : line,
+      AbortSignal.any([signal, stop]),
+      withoutAgent(process.env),
+    );
   return openOwnLoginMode({
     ...access,
     ...ownLogin,
@@ -169,7 +176,7 @@ async function runCommand(
   const style = { ...styleFor(options), cluster: usedCluster(setup, options) };
   const steps = output === 'json' ? { write: () => undefined } : terminal;
   const runner = await startTerminal(
-    { ...startOptions(), readValueFile: readFileOrInput, ...setup },
+    { ...startOptions(), readValueFile: readFileOrInput, wasCtrlC, ...setup },
     adaptSurface(
       createTerminalSurface({
         ...steps,

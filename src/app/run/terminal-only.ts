@@ -97,11 +97,10 @@ export async function loadAndWrite(
 ): Promise<number> {
   const { runWrite } = await import('../../write.ts');
   const input = quietTerminal() ?? process.stdin;
-  const writeError = (text: string): void => {
+  const silence = (): void => {
     if (isInTerminal()) quietTerminal()?.silence();
-    terminal.writeError(text);
   };
-  const common = { ...terminal, writeError, clock: systemClock, version, signal };
+  const common = { ...terminal, silence, clock: systemClock, version, signal };
   return runWrite({ ...common, env, input, cluster, folder: userFolder() }, words);
 }
 

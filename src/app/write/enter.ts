@@ -31,13 +31,16 @@ export interface Entry extends Pick<ReadOnlyOptions, 'env' | 'folder' | 'clock'>
 /** Neither a Secret nor an entry of Vault's Raft log can hold more. */
 const maxBytes = 1024 * 1024;
 
+/** Lists the keys whose values come from a prompt or a pipe. */
+export function keysToEnter({ line, files }: WriteArguments): readonly LineKey[] {
+  if (line.source !== undefined) return [];
+  return line.writes.flatMap(({ keys }) => keys).filter((key) => !key.recipe && !files.has(key));
+}
+
 /** Collects every value before the first write. */
-export async function enterValues(
-  { line, files, yes }: WriteArguments,
-  entry: Entry,
-): Promise<readonly Payload[]> {
-  const asked = line.writes.flatMap(({ keys }) => keys).filter((key) => !key.recipe && !files.has(key));
-  const piped = entry.questions.hasPerson ? [] : await readPipedLines(entry, asked.length);
+export async function enterValues(args: WriteArguments, entry: Entry): Promise<readonly Payload[]> {
+  const { line, files, yes } = args;
+  const piped = entry.questions.hasPerson ? [] : await readPipedLines(entry, keysToEnter(args).length);
   async function valueOf(key: LineKey, where: string): Promise<SecretValue> {
     const { name, recipe } = key;
     if (recipe !== undefined) return generate(StoredRecipe.parse(recipe), randomBytes);

@@ -29,7 +29,7 @@ import {
 import { checkLine } from './check.ts';
 import { type ClusterOptions, type OwnCluster, openOwnCluster } from './cluster.ts';
 import { readCopiedValues } from './copy.ts';
-import { type Entry, enterValues } from './enter.ts';
+import { type Entry, enterValues, keysToEnter } from './enter.ts';
 import { askAgain, refusal, withoutCli } from './errors.ts';
 import type { Payload } from './payloads.ts';
 import { sendPayloads } from './send.ts';
@@ -38,6 +38,8 @@ import { type OwnVault, openOwnVault } from './vault.ts';
 export interface WriteOptions extends ClusterOptions, Pick<Entry, 'input'> {
   readonly write: (text: string) => void;
   readonly writeError: (text: string) => void;
+  /** Turns the terminal's echo off, and discards what is typed until a question opens. */
+  readonly silence?: () => void;
   readonly style: TerminalStyle;
   readonly signal: AbortSignal;
 }
@@ -47,16 +49,21 @@ type Session = WriteOptions & Entry;
 /** Prints the result or the error, and returns the exit code. */
 export async function runWrite(options: WriteOptions, words: readonly string[]): Promise<number> {
   let request: WriteArguments | undefined;
+  // A value may be pasted as soon as there is output. With `--yes` and no value to enter, that is the next command.
+  const writeError = (text: string): void => {
+    if (!words.includes('--yes') || (request && keysToEnter(request).length > 0)) options.silence?.();
+    options.writeError(text);
+  };
   try {
     request = readWriteArguments(words);
-    return await connectAndWrite(openSession(options), request);
+    return await connectAndWrite(openSession({ ...options, writeError }), request);
   } catch (thrown) {
     // Unlike the other commands, this one doesn't ignore an agent.
     const env = withoutAgent(options.env);
     // The signal's reason comes from the main bundle, so it isn't a known error here.
     const error = withIgnoredVariables(thrown === options.signal.reason ? stopped() : thrown, env);
     if (!isKnownError(error)) throw error;
-    options.writeError(renderCard(errorCard(aboutPerson(error)), options.style));
+    writeError(renderCard(errorCard(aboutPerson(error)), options.style));
     return request === undefined ? exitCodes.usage : exitCodes.failed;
   }
 }

@@ -73,17 +73,36 @@ export async function awaitCommand(context: Context, wait: CommandWait): Promise
   try {
     return await new EntryWait(context, wait).run();
   } catch (error) {
-    await context.ifInterrupted((call) => cancelIfUnwritten(context, wait, call));
+    await context.afterCtrlC((call) => cancelIfUnwritten(context, wait, call));
     throw error;
   }
 }
 
 /** If a version has appeared, even since the last poll, a bot pod still delivers it. */
-async function cancelIfUnwritten(context: Context, wait: CommandWait, call: Call): Promise<void> {
+async function cancelIfUnwritten(
+  context: Context,
+  wait: CommandWait,
+  call: Call,
+): Promise<ChatelaineError | undefined> {
   const reading = { id: context.id, vault: context.vault, within: () => call };
   const found = await Promise.all(wait.writes().map((each) => findNewVersion(reading, each)));
-  if (found.every(({ owner }) => owner === 'none'))
-    await context.cancel(context.id, subjectOfAnswer(context.state, 'cancel'), call);
+  if (found.some(({ owner }) => owner !== 'none')) return undefined;
+  // A cancellation whose response was lost may still have been stored.
+  const isCancelled = await context.cancel(context.id, subjectOfAnswer(context.state, 'cancel'), call).then(
+    () => true,
+    () => false,
+  );
+  const { target } = context.state;
+  return new ChatelaineError({
+    code: 'stopping',
+    activity: `waiting for the values of ${target}`,
+    problem: 'the command was interrupted',
+    state: isCancelled
+      ? 'The request was cancelled, so don’t run the command that was shown.'
+      : 'Chatelaine couldn’t confirm that the request was cancelled, so don’t run the command that was shown.',
+    next: say`To start over, repeat your request. If you have already written the values, run ${suggest('secret sync', { target })}.`,
+    outcomeUnknown: true,
+  });
 }
 
 /** Puts the versions that a wait has seen on the to-do list, for an operation that won't deliver them. */

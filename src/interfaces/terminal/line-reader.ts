@@ -107,12 +107,11 @@ export class LineReader {
     this.#isHidden = true;
     try {
       const line = await this.#line();
-      const restLength = (): number => this.#discardedLength + this.#reader.line.length;
       let seen: number;
       do {
-        seen = restLength();
+        seen = this.unreadLength();
         await clock.sleep(seen === 0 ? pauseMs.oneLine : pauseMs.severalLines);
-      } while (seen !== restLength());
+      } while (seen !== this.unreadLength());
       if (this.#isCancelled) throw this.#interrupted();
       return seen === 0 ? line : undefined;
     } finally {
@@ -128,6 +127,11 @@ export class LineReader {
     return new Promise((resolve, reject) => {
       this.#pending = { resolve, reject };
     });
+  }
+
+  /** The length of the input that no prompt has taken, which is lost when the reader closes. */
+  unreadLength(): number {
+    return this.#discardedLength + (this.#isTerminal ? this.#reader.line.length : 0);
   }
 
   close(): void {

@@ -3,6 +3,7 @@
 import type { Card } from '../../core/cards/card.ts';
 import type { Clock } from '../../core/clock.ts';
 import { LineReader, type LineSource } from './line-reader.ts';
+import { discardedNotice, type QuietInput } from './quiet-input.ts';
 import { renderCard, sanitise, type TerminalStyle } from './render-card.ts';
 
 /** No question has a default that changes something, so an early Enter is harmless. */
@@ -21,6 +22,7 @@ export interface Questions {
 }
 
 interface QuestionOptions extends LineSource {
+  readonly input: LineSource['input'] & Partial<Pick<QuietInput, 'silence' | 'reportDiscarded'>>;
   readonly hasPerson: boolean;
   readonly style: TerminalStyle;
   readonly clock: Clock;
@@ -33,13 +35,19 @@ const earlyInputMs = 200;
 const answers = /^(?:y|ye|yes|n|no|\?|\d{0,2})$/i;
 
 export function openQuestions(options: QuestionOptions): Questions {
-  const { write, hasPerson, style, clock, signal } = options;
+  const { input, write, hasPerson, style, clock, signal } = options;
+  /** Threat: the next command is already in the terminal's buffer, and is taken for an answer or a value. */
+  async function takeTerminal(): Promise<void> {
+    if (input.silence?.()) await clock.sleep(earlyInputMs);
+  }
   /** Gives the terminal back after each answer, so that Ctrl-C reaches an operation that runs in between. */
   async function ask<Typed>(
     lines: readonly string[],
     read: (reader: LineReader) => Promise<Typed>,
   ): Promise<Typed> {
+    await takeTerminal();
     signal.throwIfAborted();
+    input.reportDiscarded?.();
     const reader = new LineReader(options, options.interrupted);
     try {
       write(`\n${lines.map(sanitise).join('\n')}\n`);
@@ -48,9 +56,14 @@ export function openQuestions(options: QuestionOptions): Questions {
       reader.close();
     }
   }
+  async function readAnswer(reader: LineReader): Promise<string> {
+    const typed = await reader.nextAnswer(answers);
+    if (reader.unreadLength() > 0) write(discardedNotice);
+    return typed;
+  }
   async function askShown(...lines: readonly string[]): Promise<string> {
     for (;;) {
-      const typed = await ask(lines, (reader) => reader.nextAnswer(answers));
+      const typed = await ask(lines, readAnswer);
       if (answers.test(typed)) return typed;
       write('That isn’t an answer to this question, so it wasn’t shown or used.\n');
     }
@@ -64,6 +77,7 @@ export function openQuestions(options: QuestionOptions): Questions {
       // Threat: a pasted command brings its own answer on the next line, which is already in the terminal's buffer.
       const early = new LineReader({ ...options, write: () => undefined }, options.interrupted);
       await clock.sleep(earlyInputMs).finally(() => early.close());
+      if (early.unreadLength() > 0) write(discardedNotice);
       for (;;) {
         const typed = await askShown(`${question} [y/N${details.length > 0 ? ', or ? for details' : ''}]`);
         if (typed !== '?' || details.length === 0) return /^y(?:es)?$/i.test(typed);

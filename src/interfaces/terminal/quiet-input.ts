@@ -5,6 +5,10 @@ import { isInForeground } from './foreground.ts';
 
 const [ctrlC, ctrlZ] = ['\u0003', '\u001a'];
 
+/** Doesn't repeat the input, which may be a value. */
+export const discardedNotice =
+  'Chatelaine discarded input that arrived while no question was open. If it was a command, run it again.\n';
+
 /** Stands in for the terminal, and discards what no question reads. Node restores the terminal when it exits. */
 export class QuietInput extends PassThrough {
   readonly isTTY = true;
@@ -14,6 +18,7 @@ export class QuietInput extends PassThrough {
   #isSilenced = false;
   #isAsking = false;
   #isDiscardingLine = false;
+  #hasDiscarded = false;
 
   /** `raise` sends the signals that a terminal in raw mode no longer sends. */
   constructor(
@@ -29,11 +34,18 @@ export class QuietInput extends PassThrough {
     for (const event of ['end', 'error']) terminal.on(event, () => this.end());
   }
 
-  /** A background job leaves the terminal alone until it has a question. */
-  silence(): void {
-    if (this.#isSilenced) return;
+  /** Returns true if this call took the terminal. A background job leaves it alone until it has a question. */
+  silence(): boolean {
+    if (this.#isSilenced) return false;
     this.#isSilenced = this.#isAsking || isInForeground();
     if (this.#isSilenced) this.#terminal.setRawMode(true).resume();
+    return this.#isSilenced;
+  }
+
+  /** Call this before a question and at exit. At any other time, a redrawn message could erase the notice. */
+  reportDiscarded(): void {
+    if (this.#hasDiscarded) this.#tell(discardedNotice);
+    this.#hasDiscarded = false;
   }
 
   /** Node's readline calls this when a question opens, and when it closes. */
@@ -52,7 +64,8 @@ export class QuietInput extends PassThrough {
   /** If a prompt opens in the middle of a value, it must not take the rest for the whole. */
   #discard(chunk: Buffer): void {
     this.#isDiscardingLine = !/[\r\n]$/.test(chunk.toString());
-    if (this.#isAsking && !this.#isDiscardingLine)
+    if (!this.#isAsking) this.#hasDiscarded ||= chunk.toString().trim() !== '';
+    else if (!this.#isDiscardingLine)
       this.#tell('\nThat line began before the question, so it wasn’t used. Enter it again.\n> ');
   }
 

@@ -8,13 +8,13 @@ const signals = ['SIGINT', 'SIGTERM'] as const;
  */
 const duplicateWindowMs = 1_000;
 
-/** Resolves at the first SIGINT or SIGTERM. Another signal more than a second later terminates the process at once. */
-export async function stopSignal(): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const onSignal = (): void => resolve();
+/** Resolves to the first SIGINT or SIGTERM. Another signal more than a second later terminates the process at once. */
+export async function stopSignal(): Promise<NodeJS.Signals> {
+  const { promise, resolve: onSignal } = Promise.withResolvers<NodeJS.Signals>();
   for (const signal of signals) process.on(signal, onSignal);
-  await promise;
+  const first = await promise;
   setTimeout(() => {
     for (const signal of signals) process.off(signal, onSignal);
   }, duplicateWindowMs).unref();
+  return first;
 }

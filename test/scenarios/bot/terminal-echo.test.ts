@@ -12,6 +12,7 @@ const cli = `'${process.execPath}' '${join(import.meta.dirname, '../../../src/ma
 
 async function openTerminal(line: string, plugin?: string) {
   const world = await startWorld({});
+  world.kubernetes.remove('ServiceAccount', 'chatelaine', 'chatelaine');
   const home = mkdtempSync(join(tmpdir(), 'chatelaine-echo-'));
   const kubeconfig = parse(world.kubernetes.kubeconfig(world.kubernetes.adminToken));
   if (plugin) kubeconfig.users[0].user = { exec: { command: 'sh', args: ['-c', plugin] } };
@@ -29,6 +30,7 @@ async function openTerminal(line: string, plugin?: string) {
   let screen = '';
   child.stdout.on('data', (chunk) => (screen += chunk));
   return {
+    world,
     screen: () => screen,
     type: (text: string) => child.stdin.write(`${text}\r`),
     shows: (text: RegExp) => expect.poll(() => screen, { timeout: 60_000, interval: 1 }).toMatch(text),
@@ -52,6 +54,61 @@ describe.runIf(process.platform === 'linux')('in a terminal', { timeout: 120_000
       expect(screen()).not.toContain('pasted-too-early');
     },
   );
+
+  const ownLogin = '--own-login --yes --store-address http://vault.security.svc:8200';
+  const thenRead = `; echo 'has ended'; read -r line; echo "The shell got $line."; cat`;
+
+  test.each([
+    `secret rotate media/jellyfin api-key --no-restart ${ownLogin}`,
+    `secret set media/jellyfin api-key --from-file kubeconfig --no-restart ${ownLogin}`,
+    'write kv/media/jellyfin --generate --yes',
+  ])('%s leaves the next command to the shell', async (words) => {
+    const { shows, type, screen } = await openTerminal(`${cli} ${words}${thenRead}`);
+    type('next');
+    await shows(/has ended/);
+    type('later');
+    await shows(/The shell got \w+\./);
+    expect(screen()).toContain('The shell got next.');
+  });
+
+  test('input that no question has read is reported at the end', async () => {
+    const { shows, type, screen } = await openTerminal(`${cli} write kv/a${thenRead}`);
+    type('next');
+    await shows(/has ended/);
+    type('later');
+    await shows(/The shell got \w+\./);
+    expect(screen()).toMatch(/discarded input|The shell got next/);
+  });
+
+  test('write --yes hides a value that is pasted early', async () => {
+    const { shows, type, screen } = await openTerminal(`${cli} write kv/media/fresh token --after 0 --yes`);
+    await shows(/\w/);
+    type('pasted-too-early');
+    await shows(/\n> /);
+    expect(screen()).not.toContain('pasted-too-early');
+  });
+
+  test('with --yes, a prompt that comes up later doesn’t take the next command for the value', async () => {
+    const { world, shows, type, screen } = await openTerminal(
+      `read -r _; ${cli} secret new fresh/app --source TOKEN=enter --checked --no-old-data ${ownLogin}; echo 'has ended'`,
+    );
+    world.kubernetes.put({
+      apiVersion: 'external-secrets.io/v1',
+      kind: 'ExternalSecret',
+      metadata: { name: 'app', namespace: 'fresh' },
+      spec: {
+        secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
+        data: [{ secretKey: 'TOKEN', remoteRef: { key: 'fresh/app', property: 'TOKEN' } }],
+      },
+    });
+    type('start\rnext command');
+    await shows(/\n> |has ended/);
+    expect(screen()).toMatch(/discarded input.*Enter TOKEN/s);
+    type('the-real-value');
+    await expect
+      .poll(() => world.vault.read('fresh/app')?.data, { timeout: 60_000 })
+      .toEqual({ TOKEN: 'the-real-value' });
+  });
 
   test('a login plugin can still ask its own question', async () => {
     const plugin = 'echo "Your name?" >&2; read name; echo "Hello, $name." >&2; exit 1';

@@ -35,3 +35,20 @@ test('a script’s set that was killed and started again delivers the value', as
   expect(code, out + err).toBe(0);
   expect(world.kubernetes.secretValue('media', 'jellyfin-secret', 'api-key')).toBe('new');
 }, 60_000);
+
+test.each([
+  ['SIGTERM', /A bot pod will resume/, false],
+  ['SIGHUP', /^$/, false],
+  ['SIGINT', /The request was cancelled/, true],
+])('what %s does to a set that waits for its line', async (signal, message, isCancelled) => {
+  const { world, run, close } = await openShell({});
+  onTestFinished(close);
+  const { err } = await run(['secret', 'set', 'media/jellyfin', 'api-key'], {
+    env: { CHATELAINE_LOG: 'debug' },
+    interruptAt: '"step":"wait"',
+    interrupt: (child) => child.kill(signal),
+  });
+  expect(err.replaceAll(/^\{.*\n/gm, '')).toMatch(message);
+  const leases = world.kubernetes.objects('Lease').map(({ metadata }) => metadata.name);
+  expect(leases.some((name) => name.includes('-cancel-'))).toBe(isCancelled);
+});

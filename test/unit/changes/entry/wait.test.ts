@@ -259,16 +259,45 @@ test('a receipt doesn’t speak for a newer version', async () => {
   await shows(`Version 9 of kv/${path} appeared`);
 });
 
-test.each([
-  [false, 'closed'],
-  [true, 'missing'],
-])('Ctrl-C only cancels the wait before a write (written: %s)', async (isWritten, expected) => {
-  const harness = open();
+async function waitInShell(options = {}) {
+  const harness = open(options);
   const looks = vi.spyOn(harness.vault, 'metadata');
-  const { card } = await request(harness, set, shell);
+  const { card, result } = await request(harness, set, shell);
   looks.mockClear();
   await until('the wait', () => looks.mock.calls.length > 2);
+  async function stop(): Promise<string> {
+    await harness.operations.close();
+    return result.then(wordsOf, (error) => `${error.state} ${error.next}`);
+  }
+  return { harness, card, stop };
+}
+
+const ctrlC = { wasCtrlC: () => true };
+
+test.each([
+  [false, 'closed', 'The request was cancelled'],
+  [true, 'missing', 'will resume'],
+])('Ctrl-C only cancels the wait before a write (written: %s)', async (isWritten, expected, words) => {
+  const { harness, card, stop } = await waitInShell(ctrlC);
   if (isWritten) write(harness);
-  await harness.operations.close();
+  const text = await stop();
   expect(await harness.operations.journalState(cancellationId(card().requestId, path), call)).toBe(expected);
+  expect(text).toContain(words);
+  expect(text.includes('will resume')).toBe(isWritten);
+});
+
+test('Ctrl-C promises nothing if its cancellation may not have been stored', async () => {
+  const { harness, stop } = await waitInShell(ctrlC);
+  vi.spyOn(harness.leases, 'create').mockRejectedValue(new Error('no answer'));
+  expect(await stop()).toContain('couldn’t confirm that the request was cancelled');
+});
+
+test('after any other stop, a bot pod delivers the value of a line that is run later', async () => {
+  const { harness, card, stop } = await waitInShell({ wasCtrlC: () => false });
+  const line = wordsOf(card());
+  expect(await stop()).toContain('A bot pod will resume');
+  await runOnFakes(harness, line, { piped: 'new\n' });
+  open({ over: harness });
+  await until('the result', () => card().state !== 'working');
+  expect(card().state).toBe('success');
 });

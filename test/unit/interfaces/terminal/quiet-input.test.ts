@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { expect, test, vi } from 'vitest';
-import { QuietInput } from '../../../../src/interfaces/terminal/quiet-input.ts';
+import { discardedNotice, QuietInput } from '../../../../src/interfaces/terminal/quiet-input.ts';
 
 function afterQuestion() {
   const terminal = Object.assign(new PassThrough(), { setRawMode: vi.fn().mockReturnThis() });
@@ -27,4 +27,15 @@ test('a prompt gets no part of a line that began before it', () => {
   expect(tell).toHaveBeenCalledOnce();
   type('value\r');
   expect(String(input.read())).toBe('value\r');
+});
+
+test.each([
+  ['next command\r', 1],
+  ['\r', 0],
+])('discarding %j is reported %i times', (text, count) => {
+  const { input, tell, type } = afterQuestion();
+  type(text);
+  input.reportDiscarded();
+  input.reportDiscarded();
+  expect(tell.mock.calls).toEqual(Array.from({ length: count }, () => [discardedNotice]));
 });

@@ -54,10 +54,11 @@ export function startOptions(): { readonly clock: Clock; readonly log: Log; read
 /** Returns a signal that is aborted when the user presses Ctrl-C, or the process is told to stop. */
 export function abortOnStop(reason: () => ChatelaineError = interrupted): AbortSignal {
   const stop = new AbortController();
-  void stopSignal().then((signal) => {
-    stoppedBy = signal;
+  async function abortAtSignal(): Promise<void> {
+    stoppedBy = await stopSignal();
     stop.abort(reason());
-  });
+  }
+  void abortAtSignal();
   return stop.signal;
 }
 

@@ -166,12 +166,12 @@ test('an empty setting is only a hint for the keys that it can’t hide', async 
   expect(rotated.state, rotated.text).toBe('success');
   expect(rotated.text).toContain('may be missing OLD_TOKEN');
   expect((await ask(world, '/secret sync blank/shop --restart')).state).toBe('success');
+  expect(await textOf('rotate blank/shop OLD_TOKEN --location vault-only')()).toContain('Run it anyway?');
   const about = 'Replaced 1 leaked value';
   expect((await ask(world, '/secret leaked blank/shop SESSION_SECRET --confirm', { about })).state).toBe(
     'success',
   );
   await expect.poll(textOf('todo blank'), soon).toContain('1 item needs attention');
-  expect(await textOf('rotate blank/shop OLD_TOKEN --location vault-only')()).toContain('Run it anyway?');
   await remove('blank');
 });
 

@@ -107,7 +107,7 @@ export class HealthCheck {
       probe.result = await session.probe(signal).catch(() => session.probe(signal));
     });
     if (notStored !== undefined || probe.result === 'outdated')
-      return this.#logInAgain(notStored, loginCause);
+      return this.#checkRenewal(notStored, loginCause);
     if (probe.result !== 'refused' && (!testsLogin || session.loggedInAt >= began)) return undefined;
     // If this token can't be renewed, keep the new one, which perhaps can.
     const keepsToken = probe.result === 'read' && auth.kind === 'kubernetes';
@@ -115,6 +115,17 @@ export class HealthCheck {
       keepsToken ? session.logInAgain(signal) : this.#logIn(signal),
     );
     return refused && this.#explain(refused, loginCause, probe.result === 'stored');
+  }
+
+  /** A person's token is only looked up, and must not write. More requests would only worsen a rate limit. */
+  #checkRenewal(
+    notRenewed: Failure | undefined,
+    loginCause: VaultFault['cause'],
+  ): Promise<VaultFault | undefined> {
+    const isFinal = notRenewed?.status === 429 || this.#options.auth.kind === 'own-token';
+    return notRenewed !== undefined && isFinal
+      ? this.#explain(notRenewed, 'writes-failing')
+      : this.#logInAgain(notRenewed, loginCause);
   }
 
   /**
@@ -126,9 +137,6 @@ export class HealthCheck {
     loginCause: VaultFault['cause'],
   ): Promise<VaultFault | undefined> {
     const { session, auth } = this.#options;
-    // A person's token is only looked up, and must not write.
-    if (notRenewed !== undefined && (notRenewed.status === 429 || auth.kind === 'own-token'))
-      return this.#explain(notRenewed, 'writes-failing');
     const [refused, notStored] = await Promise.all([
       this.#errorOf((signal) => session.logInAgain(signal)),
       this.#errorOf((signal) => session.probeStorage(signal)),

@@ -143,8 +143,7 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
   const unverifiable = isRestore
     ? findUnverifiableAfterRestore(context, request, metadata)
     : await findUnverifiableHolders(context, target, source);
-  const destroysPrevious =
-    metadata.currentVersion > 0 && limit.maxVersionsIs === 'exact' && limit.maxVersions === 1;
+  const destroysPrevious = dropsCurrentVersion(source);
   const delivery = await planChange(context, {
     target,
     source,
@@ -171,9 +170,7 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
     }),
     ...planLoginChecks(context, { ...source, destroysPrevious }),
     destroysPrevious: destroysPrevious || undefined,
-    ...((!isRestore || restores !== undefined) && {
-      dropsWorking: await findDroppedVersion(context, { path, metadata, limit, count: 1, restores }),
-    }),
+    dropsWorking: await findNeededVersion(context, source, restores),
     ...(!isRestore && planForKeys(context, request, { metadata, keys, created })),
     ...restartFields(mode),
     lastProvenVersion: readVerifiedVersion(metadata),
@@ -271,6 +268,20 @@ function hasNoEarlierWrite(metadata: PathMetadata): boolean {
   return (
     hasOutsideWrites(metadata, currentVersion - 1, currentVersion) && findPendingKeys(metadata).length === 0
   );
+}
+
+function dropsCurrentVersion({ metadata, limit }: KvWrite): boolean {
+  return metadata.currentVersion > 0 && limit.maxVersionsIs === 'exact' && limit.maxVersions === 1;
+}
+
+/** An automatic undo names no version, and has nobody to ask. */
+async function findNeededVersion(
+  context: PlanContext,
+  { path, metadata, limit, isRestore }: KvWrite,
+  restores: number | undefined,
+): Promise<VersionState['dropsWorking']> {
+  if (isRestore && restores === undefined) return undefined;
+  return findDroppedVersion(context, { path, metadata, limit, count: 1, restores });
 }
 
 /** Unless the write is known to end the old credential, at an issuer or in a database, only connection strings count. */

@@ -90,9 +90,20 @@ function reportsLeakWithoutBot(options: CliOptions): boolean {
 function silenceBeforeQuestions(options: CliOptions): void {
   const { name, rawArgs, isDryRun } = previewRequest(commands, options.words);
   const isChange = !isDryRun && isForOwnLogin(name, rawArgs);
-  const needsValue = name === 'secret set' && rawArgs['fromFile'] === undefined;
-  const asks = options.ownLogin !== undefined && (!options.ownLogin.yes || needsValue);
+  const asks =
+    options.ownLogin !== undefined &&
+    (!options.ownLogin.yes || promptsForValue(name, rawArgs, options.ownLogin.files));
   if (isChange && asks && hasNoConfiguration(options) && isInTerminal()) quietTerminal()?.silence();
+}
+
+function promptsForValue(
+  name: string | undefined,
+  { fromFile, source }: Readonly<Record<string, unknown>>,
+  files: ReadonlyMap<string, string> | undefined,
+): boolean {
+  if (name === 'secret set') return fromFile === undefined;
+  const entered = [source].flat().filter((each) => typeof each === 'string' && each.endsWith('=enter'));
+  return entered.length > (files?.size ?? 0);
 }
 
 function useConfiguration(file: string): CliMode {
@@ -116,12 +127,7 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
     });
   // The copy must reach the same Vault as the rest of this mode, which ignores an agent.
   const runWrite: RunWrite = (line, stop) =>
-    loadAndWrite(
-      cluster,
-      ownLogin.yes ? [...line, '--yes'] : line,
-      AbortSignal.any([signal, stop]),
-      withoutAgent(process.env),
-    );
+    loadAndWrite(cluster, line, AbortSignal.any([signal, stop]), withoutAgent(process.env));
   return openOwnLoginMode({
     ...access,
     ...ownLogin,

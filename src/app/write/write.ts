@@ -49,7 +49,8 @@ type Session = WriteOptions & Entry;
 /** Prints the result or the error, and returns the exit code. */
 export async function runWrite(options: WriteOptions, words: readonly string[]): Promise<number> {
   let request: WriteArguments | undefined;
-  // A value may be pasted as soon as there is output. With `--yes` and no value to enter, that is the next command.
+  // A value may be pasted as soon as there is output. With `--yes` and no value to enter, only a question takes the
+  // terminal. Threat: `--yes` doesn't answer that question, because a forged line could include it.
   const writeError = (text: string): void => {
     if (!words.includes('--yes') || (request && keysToEnter(request).length > 0)) options.silence?.();
     options.writeError(text);

@@ -36,9 +36,14 @@ const answers = /^(?:y|ye|yes|n|no|\?|\d{0,2})$/i;
 
 export function openQuestions(options: QuestionOptions): Questions {
   const { input, write, hasPerson, style, clock, signal } = options;
+  let hasAsked = false;
   /** Threat: the next command is already in the terminal's buffer, and is taken for an answer or a value. */
   async function takeTerminal(): Promise<void> {
-    if (input.silence?.()) await clock.sleep(earlyInputMs);
+    if (hasAsked || input.silence === undefined) return;
+    hasAsked = true;
+    input.silence();
+    // Even if the terminal was taken a moment ago, its buffer may not have been read yet.
+    await clock.sleep(earlyInputMs);
   }
   /** Gives the terminal back after each answer, so that Ctrl-C reaches an operation that runs in between. */
   async function ask<Typed>(

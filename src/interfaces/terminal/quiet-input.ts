@@ -34,12 +34,11 @@ export class QuietInput extends PassThrough {
     for (const event of ['end', 'error']) terminal.on(event, () => this.end());
   }
 
-  /** Returns true if this call took the terminal. A background job leaves it alone until it has a question. */
-  silence(): boolean {
-    if (this.#isSilenced) return false;
+  /** A background job leaves the terminal alone until it has a question. */
+  silence(): void {
+    if (this.#isSilenced) return;
     this.#isSilenced = this.#isAsking || isInForeground();
     if (this.#isSilenced) this.#terminal.setRawMode(true).resume();
-    return this.#isSilenced;
   }
 
   /** Call this before a question and at exit. At any other time, a redrawn message could erase the notice. */

@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { startWorld } from '../../../playground/world.ts';
+import { readWriteArguments } from '../../../src/app/write/arguments.ts';
+import { fingerprintOf } from '../../../src/changes/entry/fingerprint.ts';
 
 const cli = `'${process.execPath}' '${join(import.meta.dirname, '../../../src/main.ts')}'`;
 
@@ -44,51 +46,67 @@ describe.runIf(process.platform === 'linux')('in a terminal', { timeout: 120_000
     expect(screen()).toContain('code 2.');
   });
 
-  test.each(['leaked media/jellyfin api-key', 'set media/jellyfin api-key --own-login --yes'])(
-    '%s echoes nothing after its first output',
-    async (words) => {
-      const { shows, type, screen } = await openTerminal(`${cli} secret ${words}; echo 'has ended'`);
-      await shows(/\w/);
-      type('pasted-too-early');
-      await shows(/\n> |has ended/);
-      expect(screen()).not.toContain('pasted-too-early');
-    },
-  );
+  test.each([
+    'secret leaked media/jellyfin api-key',
+    'secret set media/jellyfin api-key --own-login --yes',
+    'secret new media/jellyfin --source TOKEN=enter --own-login --yes',
+    'write kv/media/fresh token --after 0 --yes',
+  ])('%s echoes nothing after its first output', async (words) => {
+    const { shows, type, screen } = await openTerminal(`${cli} ${words}; echo 'has ended'`);
+    await shows(/\w/);
+    type('pasted-too-early');
+    await shows(/\n> |has ended/);
+    expect(screen()).not.toContain('pasted-too-early');
+  });
 
   const ownLogin = '--own-login --yes --store-address http://vault.security.svc:8200';
   const thenRead = `; echo 'has ended'; read -r line; echo "The shell got $line."; cat`;
 
   test.each([
-    `secret rotate media/jellyfin api-key --no-restart ${ownLogin}`,
-    `secret set media/jellyfin api-key --from-file kubeconfig --no-restart ${ownLogin}`,
-    'write kv/media/jellyfin --generate --yes',
-  ])('%s leaves the next command to the shell', async (words) => {
-    const { shows, type, screen } = await openTerminal(`${cli} ${words}${thenRead}`);
+    [`secret rotate media/jellyfin api-key --no-restart ${ownLogin}`, 8],
+    [`secret set media/jellyfin api-key --from-file kubeconfig --no-restart ${ownLogin}`, 8],
+    ['write kv/media/jellyfin api-key --after 1 --from-file api-key=kubeconfig --yes', 7],
+  ])('%s leaves the next command to the shell', async (words, version) => {
+    const { world, shows, type, screen } = await openTerminal(`${cli} ${words}${thenRead}`);
     type('next');
     await shows(/has ended/);
     type('later');
     await shows(/The shell got \w+\./);
     expect(screen()).toContain('The shell got next.');
+    expect(world.vault.read('media/jellyfin')?.version).toBe(version);
   });
 
   test('input that no question has read is reported at the end', async () => {
-    const { shows, type, screen } = await openTerminal(`${cli} write kv/a${thenRead}`);
-    type('next');
+    const { shows, type, screen } = await openTerminal(
+      `read -r _; ${cli} secret set media/nothing api-key ${ownLogin}; echo 'has ended'`,
+    );
+    type('start\rnext command');
     await shows(/has ended/);
-    type('later');
-    await shows(/The shell got \w+\./);
-    expect(screen()).toMatch(/discarded input|The shell got next/);
+    expect(screen()).toContain('discarded input');
   });
 
-  test('write --yes hides a value that is pasted early', async () => {
-    const { shows, type, screen } = await openTerminal(`${cli} write kv/media/fresh token --after 0 --yes`);
-    await shows(/\w/);
-    type('pasted-too-early');
-    await shows(/\n> /);
-    expect(screen()).not.toContain('pasted-too-early');
+  test('write doesn’t take the next command for the value', async () => {
+    const { world, shows, type, screen } = await openTerminal(
+      `read -r words; ${cli} write $words; echo 'has ended'`,
+    );
+    const words = 'kv/media/fresh token --after 0';
+    const { cluster_id: clusterId } = await (await fetch(`${world.vault.url}/v1/sys/seal-status`)).json();
+    // With a fingerprint, no question comes before the prompt.
+    const fingerprint = fingerprintOf(readWriteArguments(words.split(' ')).line, {
+      clusterId,
+      namespace: '',
+      createdTime: () => undefined,
+      uid: () => undefined,
+    });
+    type(`${words} --fingerprint ${fingerprint}\rnext command`);
+    await shows(/\n> |has ended/);
+    expect(screen()).toMatch(/discarded input.*token/s);
+    type('the-real-value');
+    await shows(/has ended/);
+    expect(world.vault.read('media/fresh')?.data).toEqual({ token: 'the-real-value' });
   });
 
-  test('with --yes, a prompt that comes up later doesn’t take the next command for the value', async () => {
+  test('new --yes doesn’t take the next command for the value', async () => {
     const { world, shows, type, screen } = await openTerminal(
       `read -r _; ${cli} secret new fresh/app --source TOKEN=enter --checked --no-old-data ${ownLogin}; echo 'has ended'`,
     );

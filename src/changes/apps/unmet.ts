@@ -9,6 +9,7 @@ import { missingKeyReason } from '../references/holders.ts';
 import {
   findStuckReferences,
   hasSecret,
+  isGuessedGap,
   lackedKeys,
   type StuckPorts,
   type StuckReason,
@@ -69,7 +70,8 @@ function findIgnored(
 }
 
 function identify({ workload, secret, reason }: UnmetReference): string {
-  return [formatWorkload(workload), secret, 'cause' in reason ? reason.cause : reason.code].join(' ');
+  const cause = 'cause' in reason ? reason.cause : reason.code;
+  return [formatWorkload(workload), secret, cause, isGuessedGap(reason)].join(' ');
 }
 
 function findStuck(

@@ -190,10 +190,9 @@ test('an empty setting doesn’t hide a crash', async () => {
   world.kubernetes.setBehavior('down/shop', { crashes: 'always' });
   await deployEmptySetting('down');
   await expect.poll(textOf('todo down'), soon).toContain('Deployment down/shop is failing');
-  expect(await textOf('list down')()).toContain('workload failing');
-  expect(
-    (await textOf('status down/shop')()).split('\n').find((line) => line.includes('down/shop')),
-  ).toContain('failing');
+  // The container runs for a moment between two crashes.
+  await expect.poll(textOf('list down'), soon).toContain('workload failing');
+  await expect.poll(textOf('status down/shop'), soon).toContain('down/shop: Deployment down/shop is failing');
   await remove('down');
 });
 

@@ -324,10 +324,12 @@ describe('every command under every fault', () => {
 
   test('runs a leak response, which replaces every value', async () => {
     const before = world.vault.read('media/calm')?.version ?? 0;
-    await world.say('/secret leaked media/calm --confirm --reason canary');
-    // A late message from an earlier command may have been mistaken for the reply.
-    const isNewer = (): boolean => (world.vault.read('media/calm')?.version ?? 0) > before;
-    await world.slack.until(isNewer, 'the new value', 60_000);
+    // The next test needs the lock, which the leak holds until its result.
+    await ask(world, '/secret leaked media/calm --confirm --reason canary', {
+      about: 'Replaced 1 leaked value in media/calm',
+      deadlineMs: 60_000,
+    });
+    expect(world.vault.read('media/calm')?.version).toBeGreaterThan(before);
   });
 
   test('submits a form', async () => {

@@ -23,7 +23,7 @@ import { ServerCertificates } from './certificates.ts';
 import { readDynamicRole, readStaticRole } from './database-roles.ts';
 import { createVaultDoctorCheck, type VaultDoctorOptions } from './doctor/doctor.ts';
 import { HealthCheck } from './health-check.ts';
-import { mayRequireMetadataCas, mountLimitReader } from './mount-config.ts';
+import { getMountLimit, mayRequireMetadataCas } from './mount-config.ts';
 import { fetchCapabilities, readOnlyRequests } from './own-token.ts';
 import { ProductDetector } from './product.ts';
 import { readRaft } from './raft.ts';
@@ -178,7 +178,6 @@ function adapterFor(mount: VaultMount, login: Connection): VaultAdapter {
     write.finally(() => writeCounts.set(path, (writeCounts.get(path) ?? 0) + 1));
   const fetchNodes: Vault['replicas'] = async ({ signal }) =>
     detector.describe(await fetchReplicas(replicas, connection, signal), signal);
-  const readMountLimit = mountLimitReader(kv);
   const vault: Vault = {
     mount,
     namespace: options.namespace ?? '',
@@ -188,7 +187,7 @@ function adapterFor(mount: VaultMount, login: Connection): VaultAdapter {
     keys: (path, call) => getKeyNames(kv, path, call),
     versionKeys: (path, version, call) => getVersionKeys(kv, path, version, call),
     versionLimit: async (metadata, call) =>
-      findVersionLimit(metadata, await readMountLimit(call), () => fetchNodes(call)),
+      findVersionLimit(metadata, await getMountLimit(kv, call), () => fetchNodes(call)),
     mayRequireMetadataCas: (path, call) => mayRequireMetadataCas(kv, path, call),
     list: (prefix, call) => listNames(kv, prefix, call),
     create: (path, values, call) => counted(path, createSecret(kv, path, values, call)),

@@ -14,17 +14,9 @@ const Config = z.object({
 
 type MountConfig = z.infer<typeof Config>['data'];
 
-/** A bulk rotation asks once for each path. */
-const cacheMs = 5_000;
-
-/** Returns a function that reads the mount's `max_versions`, or undefined if that fails. */
-export function mountLimitReader(kv: Kv): (call: Call) => Promise<number | undefined> {
-  let known: { readonly limit: number | undefined; readonly at: number } | undefined;
-  return async (call) => {
-    if (known === undefined || kv.clock.monotonic() - known.at >= cacheMs)
-      known = { limit: (await readConfig(kv, call))?.max_versions, at: kv.clock.monotonic() };
-    return known.limit;
-  };
+/** The mount's `max_versions`, or undefined if it can't be read. It isn't cached, because a stale limit could lose a version. */
+export async function getMountLimit(kv: Kv, call: Call): Promise<number | undefined> {
+  return (await readConfig(kv, call))?.max_versions;
 }
 
 /** Implements `Vault.mayRequireMetadataCas`. */

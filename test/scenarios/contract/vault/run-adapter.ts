@@ -170,6 +170,18 @@ export function runAdapterContract(name: string, getServer: () => ContractServer
       expect((await vault.metadata(limited, call)).versions).toHaveLength(Math.min(4, maxVersions));
     });
 
+    test('sees a change of the mount’s limit at once', async () => {
+      const metadata = { maxVersions: 10, maxVersionsIs: 'default' } as const;
+      for (const limit of [3, 20]) {
+        await fetch(`${getServer().address}/v1/kv/config`, {
+          method: 'POST',
+          headers: { 'x-vault-token': getServer().rootToken },
+          body: JSON.stringify({ max_versions: limit }),
+        });
+        expect((await vault.versionLimit(metadata, call)).maxVersions).toBe(limit);
+      }
+    });
+
     test('reports a single node as active', async () => {
       expect(await vault.replicas(call)).toMatchObject([{ state: 'active', version: expect.any(String) }]);
     });

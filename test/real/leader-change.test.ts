@@ -112,10 +112,13 @@ describe('losing the active node of a real Raft cluster during a rotation', () =
     expect(card).toMatch(/Version 2 is live in media\/[\w-]+\. Restarted the workload\./);
     // Without the response, the bot can't know who wrote the next version.
     expect(stateOf(card)).toBe(loss.moment === 'done' ? 'warning' : 'success');
-    // The admin's connection may still point to the sealed node.
-    const { version, inVault, inSecret } = await until(() => valuesOf(cluster(), loss.app), {
-      what: 'the administrator to reach the new one',
-    });
+    // An open connection to the Service may still lead to the restored node, which serves outdated reads until it has caught up.
+    const { vault } = cluster();
+    const { address } = await vault.active();
+    const { version, inVault, inSecret } = await valuesOf(
+      { ...cluster(), vault: { ...vault, address } },
+      loss.app,
+    );
     expect(version).toBe(2);
     expect(inVault).toMatch(/^[A-Za-z0-9]{32}$/);
     expect(inSecret).toBe(inVault);

@@ -26,6 +26,7 @@ import { references } from './references.ts';
 import { reinstalledBot } from './reinstalled-bot.ts';
 import { rollbacks } from './rollbacks.ts';
 import { useBot } from './scenario.ts';
+import { sealedVault } from './sealed-vault.ts';
 import { selfHeal } from './self-heal.ts';
 
 useBot(startIssuers, startLogins);
@@ -64,4 +65,7 @@ describe.concurrent('on real pods, reconfigured', () => {
   firstValuesByPage();
 });
 
-describe('on real pods, last', emptyVault);
+describe('on real pods, last', () => {
+  emptyVault();
+  sealedVault();
+});

@@ -220,7 +220,7 @@ export type MetadataChange = MetadataPatch | ((metadata: SecretMetadata) => Meta
 
 export type VersionLimit = Pick<SecretMetadata, 'maxVersions' | 'maxVersionsIs'>;
 
-/** What a path's metadata shows of its limit on versions. */
+/** The limit on versions, as far as a path's metadata shows it. */
 export type PathLimit = VersionLimit & Pick<SecretMetadata, 'ownMaxVersions'>;
 
 export interface SecretMetadata {

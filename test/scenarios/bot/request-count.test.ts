@@ -40,6 +40,8 @@ test('a rotation with two ExternalSecrets and one Deployment makes only the expe
     // One of them makes sure that the bot's version is still the newest.
     'GET metadata': 3,
     'GET subkeys': 1,
+    // The mount's limit on versions, which isn't cached.
+    'GET config': 1,
     'PATCH data': 1,
     'PATCH metadata': 2,
     'GET clusters': 2,

@@ -154,7 +154,8 @@ function broughtLines(name: string): readonly string[] {
 
 const pairKinds = keyPairKinds.filter((kind) => !kind.startsWith('rsa'));
 
-const apps: readonly App[] = Object.keys(faults).map((name) => ({
+/** The form has its own app, because the other tests may use up a path's daily limit. */
+const apps: readonly App[] = [...Object.keys(faults), 'form'].map((name) => ({
   name,
   keys: { 'api-key': 'vault-only', other: '?' },
 }));
@@ -324,7 +325,6 @@ describe('every command under every fault', () => {
 
   test('runs a leak response, which replaces every value', async () => {
     const before = world.vault.read('media/calm')?.version ?? 0;
-    // The next test needs the lock, which the leak holds until its result.
     await ask(world, '/secret leaked media/calm --confirm --reason canary', {
       about: 'Replaced 1 leaked value in media/calm',
       deadlineMs: 60_000,
@@ -334,15 +334,15 @@ describe('every command under every fault', () => {
 
   test('submits a form', async () => {
     await askForForm(world, '/secret rotate');
-    await world.slack.suggest({ user: people.admin, actionId: 'field:target', value: 'calm' });
-    const before = world.vault.read('media/calm')?.version ?? 0;
+    await world.slack.suggest({ user: people.admin, actionId: 'field:target', value: 'form' });
+    const before = world.vault.read('media/form')?.version ?? 0;
     const answer = nextCard(world, { about: 'Rotated' });
     await world.slack.submit({
       user: people.admin,
-      values: { 'field:target': 'media/calm', 'field:properties': ['api-key'] },
+      values: { 'field:target': 'media/form', 'field:properties': ['api-key'] },
     });
-    expect((await answer('the form')).text).toContain('media/calm');
-    expect(world.vault.read('media/calm')?.version).toBeGreaterThan(before);
+    expect((await answer('the form')).text).toContain('media/form');
+    expect(world.vault.read('media/form')?.version).toBeGreaterThan(before);
   });
 });
 

@@ -26,6 +26,8 @@ export interface KubernetesFaults extends CommonFaults {
   noAdmissionPolicy: boolean;
   /** `namespace/name` of workloads whose new pods never become ready. Without a probe, they never start. */
   readonly stuckRollouts: Set<string>;
+  /** Until this value of `performance.now()`, containers go on running and crashing, but no kubelet reports it. */
+  kubeletsSilentUntil: number;
   /** `namespace/name` of Certificates whose issuer refuses them. */
   readonly failingIssuances: Set<string>;
   /** PostgreSQL is down, so passwords can't be set. */
@@ -75,6 +77,7 @@ export function newFaults(onDown: () => void): KubernetesFaults {
     sanitisedEvents: false,
     noAdmissionPolicy: false,
     stuckRollouts: new Set(),
+    kubeletsSilentUntil: 0,
     failingIssuances: new Set(),
     databaseDown: false,
     databaseOperatorAway: false,

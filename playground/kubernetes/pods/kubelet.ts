@@ -176,7 +176,9 @@ export class Kubelet {
     if (neverStarts || running.containers.some(({ isHeldUp }) => isHeldUp)) this.#heldUp.add(key);
     else this.#heldUp.delete(key);
     const status = podStatus(running.containers, wholeSeconds(now()), pod.status);
-    if (!sameJson(status, pod.status)) api.store.save({ ...pod, status });
+    const silentMs = this.#context.faults.kubeletsSilentUntil - performance.now();
+    if (silentMs > 0) this.#syncAfter(key, silentMs);
+    else if (!sameJson(status, pod.status)) api.store.save({ ...pod, status });
     this.#syncAfter(key, nextMs);
     // Nothing reports the end of the `stuckRollouts` fault.
     if (this.#heldUp.has(key) && this.#context.faults.stuckRollouts.has(running.app))

@@ -88,7 +88,8 @@ async function restartAll(
 /** Raft nodes that can't write lose their leader or exit, so that is what the bot can see. */
 const unwritableStorage: Outage = {
   name: 'the storage can’t be written',
-  title: /Vault (is failing (writes|requests)|has no leader|can’t be reached)|Vault leader can’t be reached/,
+  title:
+    /Vault’s writes are failing|Vault (is failing requests|has no leader|can’t be reached)|Vault leader can’t be reached/,
   advice: /storage/,
   app: 'web',
   targetSeconds: 60,

@@ -80,8 +80,8 @@ const texts: Readonly<Record<VaultFault['cause'], FaultText>> = {
     next: 'log',
   },
   'writes-failing': {
-    title: 'Vault is failing writes',
-    advice: `Vault still answers other requests, so its storage is likely full, read-only or unreachable. Logins need to write too. ${auditRunbook}`,
+    title: 'Vault’s writes are failing or too slow',
+    advice: `Vault still answers other requests, so check its storage, which may be slow, full, read-only or unreachable. Logins need to write too. ${auditRunbook}`,
     next: 'log',
   },
   'rate-limited': {

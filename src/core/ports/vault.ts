@@ -362,6 +362,8 @@ export interface Replica extends TlsMismatch {
   readonly why?: string;
   /** Set if the node is unreachable because nothing listens at its address. */
   readonly isRefused?: boolean;
+  /** Set if the node is unreachable because it didn't respond in time, so it may only be slow. */
+  readonly isSilent?: boolean;
   /** Set if the node is unreachable because of its TLS certificate. */
   readonly certificate?: CertificateProblem;
   /** Set if a proxy likely answered in place of the node. */

@@ -1,11 +1,15 @@
-/** Adds the changes that an outage interrupted to its all-clear. */
+/** Adds the changes that an outage may have interrupted to its all-clear. */
 
 import type { Call } from '../../core/async/call.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Action, Card } from '../../core/cards/card.ts';
+import type { Clock } from '../../core/clock.ts';
 import { locate, noFocus } from '../../core/names/locate.ts';
+import { formatObjectName } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { plural } from '../../core/text.ts';
+import type { MetadataCache } from '../../keys/catalog/metadata-cache.ts';
+import { findUnfinishedChanges } from '../../keys/catalog/unfinished-changes.ts';
 import type { SealIncident } from '../../workflows/health/seal-state.ts';
 import { showTodoAction } from './cards.ts';
 import { listNames } from './failure/incidents.ts';
@@ -61,6 +65,27 @@ export function pastLinkOutage({
   return { from: Math.min(Date.parse(since), stuckSince), to: Date.parse(end), affects };
 }
 
+/** An all-clear waits this long for each pass over Vault's metadata. A later edit adds the rest. */
+const waitMs = 500;
+
+/** Implements `interruptedBy` for the secrets of one mount. */
+export async function findInterruptedChanges(
+  { metadataCache, clock }: { readonly metadataCache: Pick<MetadataCache, 'catalog'>; readonly clock: Clock },
+  secrets: readonly SyncedSecret[],
+  outage: PastOutage,
+  call: Call,
+): ReturnType<ChangeSource['interruptedBy']> {
+  const cached = await metadataCache.catalog(secrets.filter(outage.affects), call, { waitMs });
+  const names = findUnfinishedChanges(cached, outage);
+  // Another pod may have verified a change since this one cached its path.
+  const suspects = secrets.filter((secret) => names.includes(formatObjectName(secret)));
+  const fresh = await metadataCache.catalog(suspects, call, { waitMs, maxAgeMs: clock.now() - outage.to });
+  return {
+    targets: findUnfinishedChanges(fresh, outage),
+    isComplete: cached.unread.size + fresh.unread.size === 0,
+  };
+}
+
 const maxButtons = 4;
 
 /** Each button shows the plan of a sync first, which then runs with the grants of the user who pressed it. */
@@ -90,7 +115,8 @@ export async function withInterruptedChanges(
     ...checked,
     state: state === 'success' ? 'warning' : state,
     lines: [
-      `The outage interrupted ${plural(targets.length, 'a change', 'changes')} to ${listNames(targets, 10)}. Some apps may have the new value while others still have the old one.`,
+      // A change may have ended unverified for another reason, so the outage isn't blamed.
+      `Around the time of the outage, ${plural(targets.length, 'a change', 'changes')} to ${listNames(targets, 10)} remained unverified. Some apps may have the new value while others still have the old one.`,
       ...(checked.lines ?? []),
     ],
     actions: [

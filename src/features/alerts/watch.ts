@@ -3,7 +3,6 @@
 import { type LeakMount, pastLeaksOf } from '../../changes/leaks/reopen.ts';
 import { type FleetLayout, type FleetMount, otherVaultName, shownVaultName } from '../../core/ports/fleet.ts';
 import type { View } from '../../engine/operation.ts';
-import { findUnfinishedChanges } from '../../keys/catalog/unfinished-changes.ts';
 import { unavailableClusters } from '../../workflows/health/clusters.ts';
 import { resyncPortOf } from '../../workflows/health/joined-mounts.ts';
 import { isResyncOutstanding } from '../../workflows/health/seal-state.ts';
@@ -21,7 +20,7 @@ import type { Chain } from './decide.ts';
 import { monitorFailures, symptomsOf } from './failure/alert.ts';
 import { clusterOfFailure } from './failure/clusters.ts';
 import type { FailureSources } from './failure/observe.ts';
-import type { ChangeSource } from './interrupted.ts';
+import { type ChangeSource, findInterruptedChanges } from './interrupted.ts';
 import { monitorCertificates, monitorSync } from './link/alert.ts';
 import { unresolvedLinks } from './link/incidents.ts';
 import type { SyncSources } from './link/observe.ts';
@@ -158,14 +157,20 @@ function monitoredMounts(options: AlertOptions): readonly MonitoredMount[] {
   const { fleet } = options;
   return fleet.mounts.map((mount) => {
     const own = options.optionsOf(mount);
-    return { ...options, ...own, ...catalogQueries(own), ...identifyMount(fleet, mount), home: fleet.home };
+    return {
+      ...options,
+      ...own,
+      ...catalogQueries(own, options),
+      ...identifyMount(fleet, mount),
+      home: fleet.home,
+    };
   });
 }
 
-/** An all-clear waits this long for Vault's metadata. A later edit adds the rest. */
-const metadataWaitMs = 500;
-
-function catalogQueries({ vault, cluster, secretSync, metadataCache }: MountOptions): CatalogQueries {
+function catalogQueries(
+  { vault, cluster, secretSync, metadataCache }: MountOptions,
+  { clock }: AlertOptions,
+): CatalogQueries {
   return {
     async cachedPaths(call) {
       if (!cluster.health().ready) return [];
@@ -184,9 +189,7 @@ function catalogQueries({ vault, cluster, secretSync, metadataCache }: MountOpti
     },
     async interruptedBy(outage, call) {
       if (!cluster.health().ready) return { targets: [], isComplete: false };
-      const secrets = secretSync.externalSecrets().filter(outage.affects);
-      const catalog = await metadataCache.catalog(secrets, call, { waitMs: metadataWaitMs });
-      return { targets: findUnfinishedChanges(catalog, outage), isComplete: catalog.unread.size === 0 };
+      return findInterruptedChanges({ metadataCache, clock }, secretSync.externalSecrets(), outage, call);
     },
   };
 }

@@ -46,9 +46,9 @@ const menuUrl = findings.unknown(
 );
 
 const sharedApp = findings.note(
-  'another installation may be using this Slack app, so a command could change the wrong cluster',
+  'another installation may be using this Slack app, or Slack is still counting dead connections',
   'Slack keeps counting more connections than this installation’s pods explain',
-  'Give each installation its own Slack app, or let one bot manage all clusters: see docs/clusters.md.',
+  'If your public IP address has just changed, as after a router restart, wait for Slack to drop the old connections. With a second installation, a command could change the wrong cluster. Give each its own Slack app, or let one bot manage all clusters: see docs/clusters.md.',
 );
 
 /** Checks the bot's tokens, their scopes, and the users named in the configuration. */

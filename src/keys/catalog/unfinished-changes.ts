@@ -32,6 +32,8 @@ function hasUnfinishedChange(metadata: SecretMetadata, period: Period): boolean 
   return metadata.versions.some(({ version, createdTime }) => {
     const change = isWithin(createdTime, period) ? readChanges(metadata).get(version) : undefined;
     if (change?.outcome !== 'unverified' || change.skipsRestart) return false;
+    // A new key has no old value that an app could still have.
+    if (change.action === 'create') return false;
     const isListComplete = change.keys.length === change.keyCount;
     return findPendingKeys(metadata).some((key) => !isListComplete || change.keys.includes(key));
   });

@@ -109,7 +109,7 @@ test('an all-clear offers to finish the interrupted changes, except those withou
   };
   await expect
     .poll(alertsAfterSync, { interval: 1_000 })
-    .toContain('The outage interrupted a change to media/jellyfin.');
+    .toContain('a change to media/jellyfin remained unverified.');
   const label = 'Finish the change';
   const allClear = world.slack
     .conversation(people.admin, channels.media)

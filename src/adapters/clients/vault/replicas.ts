@@ -27,16 +27,21 @@ export function fetchReplicas(
   signal: AbortSignal,
 ): Promise<readonly Replica[]> {
   return Promise.all(
-    replicas.map(async (replica) => {
-      try {
-        return await withTimeout(connection.clock, signal, replicaTimeoutMs, (limited) =>
-          fetchReplica(replica, connection.transport, limited),
-        );
-      } catch (error) {
-        signal.throwIfAborted();
-        return { ...replica, state: 'unreachable' as const, ...failureOf(error) };
-      }
-    }),
+    replicas.map((replica) =>
+      withTimeout(connection.clock, signal, replicaTimeoutMs, async (limited): Promise<Replica> => {
+        try {
+          return await fetchReplica(replica, connection.transport, limited);
+        } catch (error) {
+          signal.throwIfAborted();
+          return {
+            ...replica,
+            state: 'unreachable',
+            ...failureOf(error),
+            ...(limited.aborted && { isSilent: true }),
+          };
+        }
+      }),
+    ),
   );
 }
 

@@ -43,6 +43,8 @@ export interface Observation {
   readonly replicas: readonly Replica[];
   /** The names of nodes that haven't answered yet. They keep their previous state. */
   readonly unconfirmed?: readonly string[];
+  /** How long the unreachable nodes have been silent. */
+  readonly silentMs?: number;
   /** The nodes that went down so recently that this may be a short restart. */
   readonly brieflyDown?: readonly string[];
   /** True if Vault hasn't been seen healthy yet, so a problem may have begun long ago. */
@@ -199,11 +201,11 @@ function isHealthy(state: SealState): boolean {
 function startIncident(
   state: SealState,
   severity: Severity,
-  { at, due, found = false }: Observation,
+  { at, due, found = false, silentMs = 0 }: Observation,
   looping: readonly ObservedReplica[],
 ): SealState {
   // The resync must also cover what failed while the alert was held back.
-  const since = looping.reduce((first, { downSince }) => earliest(downSince, first), isoTime(at));
+  const since = looping.reduce((first, { downSince }) => earliest(downSince, first), isoTime(at - silentMs));
   const incident: SealIncident = {
     ...newIncident(state.last + 1, Date.parse(state.fault?.since ?? since)),
     severity,

@@ -32,7 +32,7 @@ export interface VaultSources {
 
 const dueIntervalMs = 30_000;
 
-/** Keeps the alert about failing requests within a minute of their start. */
+/** For failing requests and silent nodes. Keeps the alert about failing requests within a minute of their start. */
 const maxConfirmMs = 15_000;
 
 export class VaultObserver {
@@ -42,6 +42,7 @@ export class VaultObserver {
   readonly restarts = new ShortRestarts();
   readonly #options: VaultSources;
   readonly #cutOff = new CutOffStandbys();
+  readonly #confirmMs: number;
   #history = emptyPollHistory;
   #symptoms: ReadonlySet<string> = new Set();
   /** Whether the last poll had an answer from every node, and found that Vault serves requests. */
@@ -53,10 +54,8 @@ export class VaultObserver {
 
   constructor(options: VaultSources) {
     this.#options = options;
-    this.evidence = new VaultEvidence({
-      ...options,
-      confirmMs: Math.min(maxConfirmMs, options.failingMs / 4),
-    });
+    this.#confirmMs = Math.min(maxConfirmMs, options.failingMs / 4);
+    this.evidence = new VaultEvidence({ ...options, confirmMs: this.#confirmMs });
   }
 
   /**
@@ -69,17 +68,20 @@ export class VaultObserver {
     this.#hasSeenHealthy ||= this.#wasWorking && open === undefined;
     if (symptoms.some((each) => !this.#symptoms.has(each))) this.evidence.doubt();
     this.#symptoms = new Set(symptoms);
+    const sentAt = clock.monotonic();
     const answers = await vault.replicas({ signal, requestId: 'seals' });
     this.#lastPoll = clock.monotonic();
+    const timing = { sentAt, endedAt: this.#lastPoll, confirmMs: this.#confirmMs };
     for (const { name, address } of answers) this.addresses.set(name, address);
     const evidence = await this.#testService(answers, open?.severity === 'emergency', signal);
-    const { history, replicas, unconfirmed } = debounceReplicas(this.#history, answers);
+    const { history, replicas, unconfirmed, silentMs } = debounceReplicas(this.#history, answers, timing);
     this.#history = history;
     this.#wasWorking = unconfirmed.length === 0 && evidence === 'working';
     return {
       at: clock.now(),
       replicas: this.#cutOff.confirm(replicas, state.replicas, clock.monotonic()),
       unconfirmed,
+      silentMs,
       brieflyDown: this.restarts.observe(answers, clock.now()),
       evidence,
       found: !this.#hasSeenHealthy,

@@ -129,7 +129,10 @@ test('a user whom Slack couldn’t look up isn’t called a member', async () =>
   expect(found.filter(({ what }) => what.includes('configured users'))).toMatchObject([{ isNotRun: true }]);
 });
 
-test('a shared Slack app is only a note', async () => {
+test('a shared Slack app is only a note, which names dead connections as the other cause', async () => {
   const found = await inspect({ slackHealth: () => ({ connections: 2, isAppShared: true }) });
-  expect(found.find(({ what }) => what.includes('another installation'))?.state).toBe('note');
+  expect(found.find(({ what }) => what.includes('another installation'))).toMatchObject({
+    state: 'note',
+    what: expect.stringContaining('dead connections'),
+  });
 });

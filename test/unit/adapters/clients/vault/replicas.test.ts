@@ -103,11 +103,12 @@ test('nodes that hang, are unreachable or aren’t Vault don’t delay the other
   await eventually(() => clock.sleeping).toBe(1);
   clock.advance(2_000);
   expect(await asking).toMatchObject([
-    { state: 'unreachable', why: 'didn’t respond in time' },
+    { state: 'unreachable', why: 'didn’t respond in time', isSilent: true },
     { state: 'unreachable', why: 'returned a response that isn’t from Vault (HTTP 200)' },
     { state: 'uninitialised' },
     { state: 'unreachable', why: 'refused the connection', isRefused: true },
   ]);
+  expect((await asking).filter(({ isSilent }) => isSilent)).toHaveLength(1);
   held.resolve();
   await Promise.all([hanging.close(), page.close(), fresh.close()]);
 });

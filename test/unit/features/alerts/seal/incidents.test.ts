@@ -421,11 +421,12 @@ describe('an incident', () => {
 });
 
 describe('an observation', () => {
+  const timing = { sentAt: 0, endedAt: 0, confirmMs: 15_000 };
   const look = (polls: readonly string[]): string => {
     let history = emptyPollHistory;
     let last = '';
     for (const poll of polls) {
-      const settled = debounceReplicas(history, three(poll));
+      const settled = debounceReplicas(history, three(poll), timing);
       history = settled.history;
       last =
         settled.replicas.map(({ state }) => state.charAt(0)).join('') +
@@ -446,8 +447,8 @@ describe('an observation', () => {
   });
 
   test('of a sealed node takes effect immediately', () => {
-    const { history } = debounceReplicas(emptyPollHistory, three('ASS'));
-    expect(debounceReplicas(history, three('AES')).replicas[1]?.state).toBe('sealed');
+    const { history } = debounceReplicas(emptyPollHistory, three('ASS'), timing);
+    expect(debounceReplicas(history, three('AES'), timing).replicas[1]?.state).toBe('sealed');
   });
 
   test('that is unconfirmed when another leader takes over changes nothing', () => {
@@ -455,7 +456,7 @@ describe('an observation', () => {
       [0, 'ASU'],
       [1, 'ASU'],
     ]);
-    const { replicas: settled, unconfirmed } = debounceReplicas(emptyPollHistory, three('ASU'));
+    const { replicas: settled, unconfirmed } = debounceReplicas(emptyPollHistory, three('ASU'), timing);
     const after = updateSeals(
       before,
       { at: start + 2 * minute, replicas: settled, unconfirmed },

@@ -14,19 +14,23 @@ import { uncheckedSources } from '../../src/interfaces/dispatcher/facts/queries.
 import { freshnessLines, gapLines } from '../../src/keys/catalog/catalog.ts';
 import { joinCoverage } from '../../src/keys/catalog/read-cache.ts';
 import { freezeLines } from '../../src/workflows/freeze/status-lines.ts';
-import { mayWorkOn, nextActions } from '../../src/workflows/todo/actions.ts';
+import { itemsWithButtons, mayWorkOn, nextActions } from '../../src/workflows/todo/actions.ts';
 import { appNotes, outdatedFacts, unexplainedFailures } from '../../src/workflows/todo/app-notes.ts';
 import {
+  maxWorkLines,
   nothingChecked,
   noWorkCard,
   uncheckedPodLines,
   workCard,
   workLines,
 } from '../../src/workflows/todo/cards.ts';
+import { withAllSteps, withFirstSteps } from '../../src/workflows/todo/deferred-steps.ts';
+import { withStep } from '../../src/workflows/todo/item.ts';
 import type { WorkItem } from '../../src/workflows/todo/items.ts';
 import { workKinds } from '../../src/workflows/todo/kinds.ts';
 import { readVisibleObjectWork, workSourceOf } from '../../src/workflows/todo/open-work.ts';
 import { type Overview, readOverview } from '../../src/workflows/todo/overview.ts';
+import { distinctProblems } from '../../src/workflows/todo/problems.ts';
 import { joinWork } from '../../src/workflows/todo/read.ts';
 import { workFacts } from '../../src/workflows/todo/wording.ts';
 import { list } from './list/list.ts';
@@ -70,11 +74,11 @@ export const todo = defineCommand({
     const lists = await Promise.all(
       mounts.map(async ({ context: inMount, ...scope }) => {
         const survey = await surveyApps(inMount, scope, dismissed || kind ? 'unready' : 'all');
-        const work = await readOverview(workSourceOf(inMount), survey, { waitMs });
+        const work = await readOverview({ ...workSourceOf(inMount), defersSteps: true }, survey, { waitMs });
         const items = (dismissed ? work.dismissed : work.open).filter(
           (each) => each.kind === (kind ?? each.kind),
         );
-        return { ...work, items: items.map((each) => ({ ...each, mayAct: mayWorkOn(inMount, each) })) };
+        return { ...work, items: items.map((each) => withMayAct(inMount, each)) };
       }),
     );
     const objects =
@@ -95,9 +99,10 @@ export const todo = defineCommand({
       secrets.flatMap((each) => unsupportedPathsOf(each, vault.mount)),
     );
     const now = context.clock.now();
+    const found = await withFirstSteps(items, maxWorkLines, context.call, withLineAndButton);
     const card: Card = dismissed
-      ? { state: 'info', title: count(items.length, 'dismissed item'), lines: workLines(items, now) }
-      : await openCard(context, { found: items, checked: all, gaps }, lists, namespace);
+      ? { state: 'info', title: count(items.length, 'dismissed item'), lines: workLines(found, now) }
+      : await openCard(context, { found, checked: all, gaps }, lists, namespace);
     return {
       card: {
         ...card,
@@ -105,7 +110,7 @@ export const todo = defineCommand({
         details: freshnessLines(coverage),
       },
       facts: () => ({
-        todo: items.map(workFacts),
+        todo: withAllSteps(items).map(workFacts),
         ...outdatedFacts(lists),
         unchecked: uncheckedSources(cluster, {
           vault: coverage.unread.size > 0,
@@ -116,6 +121,19 @@ export const todo = defineCommand({
     };
   },
 });
+
+type OwnItem = WorkItem & { readonly mayAct: boolean };
+
+/** The permission depends on the step, so it is deferred along with that. */
+function withMayAct(context: CommandContext, item: WorkItem): OwnItem {
+  if (item.readStep === undefined) return { ...item, mayAct: mayWorkOn(context, item) };
+  return { ...item, mayAct: false, readStep: () => withMayAct(context, withStep(item)) };
+}
+
+function withLineAndButton(items: readonly OwnItem[]): readonly OwnItem[] {
+  const withLine = new Set(distinctProblems(items));
+  return itemsWithButtons(items.filter(({ mayAct }) => mayAct)).filter((each) => withLine.has(each));
+}
 
 /** Nothing shows that a value is the cause, so these aren't items. */
 function crashLines(overviews: readonly Overview[], namespace: string | undefined): readonly Text[] {
@@ -135,7 +153,7 @@ async function freezesInTheWay(
 
 async function openCard(
   context: CommandContext,
-  survey: WorkSurvey<WorkItem & { readonly mayAct: boolean }>,
+  survey: WorkSurvey<OwnItem>,
   overviews: readonly Overview[],
   namespace: string | undefined,
 ): Promise<Card> {

@@ -3,6 +3,7 @@
 import { unhealthyState } from '../../../src/changes/delivery/observe-pods.ts';
 import { formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { reasonsOf } from '../../../src/changes/verdict/inventory-cards.ts';
+import type { Call } from '../../../src/core/async/call.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import { type Action, type Card, capitalise, mentionActor, type Text } from '../../../src/core/cards/card.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
@@ -23,6 +24,7 @@ import { needsRotation } from '../../../src/keys/metadata/locations.ts';
 import { describePolicyStart } from '../../../src/workflows/rotation/schedule/policy-cards.ts';
 import { appNotes, distinctWorkloads, unexplainedFailures } from '../../../src/workflows/todo/app-notes.ts';
 import { workLines } from '../../../src/workflows/todo/cards.ts';
+import { withFirstSteps } from '../../../src/workflows/todo/deferred-steps.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
 import { kindsOfWork } from '../../../src/workflows/todo/kinds.ts';
 import { distinctProblems } from '../../../src/workflows/todo/problems.ts';
@@ -32,10 +34,15 @@ import { loginLines } from './logins.ts';
 import { legend, tableOf } from './table.ts';
 
 /** `notes` are about freezes and pull requests. */
-export function listCard(listing: Listing, notes: readonly Text[], actions: readonly Action[]): Card {
+export async function listCard(
+  listing: Listing,
+  notes: readonly Text[],
+  actions: readonly Action[],
+  call: Call,
+): Promise<Card> {
   const { all, shown, health, coverage, cluster, unmanaged } = listing;
   const { title, lines, isWarning } =
-    activeFilters(listing.request).length === 0 ? summarise(listing) : summariseMatches(listing);
+    activeFilters(listing.request).length === 0 ? await summarise(listing, call) : summariseMatches(listing);
   const [outage] = outageTitles(listing);
   const card: Card = {
     state: isWarning ? 'warning' : 'info',
@@ -143,7 +150,7 @@ interface Summary {
 
 const maxWorkLines = 3;
 
-function summarise(listing: Listing): Summary {
+async function summarise(listing: Listing, call: Call): Promise<Summary> {
   const { health, work, catalogs, now } = listing;
   const workloads = distinctWorkloads(catalogs.flatMap(({ failing }) => failing));
   // The title counts these secrets anyway.
@@ -172,7 +179,7 @@ function summarise(listing: Listing): Summary {
           ...unhealthyState(reason),
         })),
       ),
-      ...workLines(open, now, maxWorkLines),
+      ...workLines(await withFirstSteps(open, maxWorkLines, call), now, maxWorkLines),
     ],
     isWarning: problems.length > 0,
   };

@@ -135,7 +135,10 @@ export function activeFilters(filters: KeyFilters): readonly (keyof KeyFilters)[
   return (['overdue', 'expiring', 'unmanaged'] as const).filter((name) => filters[name] === true);
 }
 
-export function matches({ keys, work }: Pick<Entry, 'keys' | 'work'>, filter: keyof KeyFilters): boolean {
+export function matches(
+  { keys, work }: { readonly keys: readonly ListedKey[]; readonly work: readonly WorkItem[] },
+  filter: keyof KeyFilters,
+): boolean {
   return filter === 'unmanaged'
     ? keys.some(isUnmanaged)
     : work.some(({ kind }) => kindsByFilter[filter].includes(kind));

@@ -13,6 +13,7 @@ import { fetchesKey, type KeyRow, workloadsOfKey } from '../../../src/keys/catal
 import { readersBy } from '../../../src/keys/catalog/metadata-cache.ts';
 import { modeOf } from '../../../src/keys/metadata/rotation-policy.ts';
 import { distinctWorkloads, outdatedFacts } from '../../../src/workflows/todo/app-notes.ts';
+import { withAllSteps } from '../../../src/workflows/todo/deferred-steps.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
 import { workFacts } from '../../../src/workflows/todo/wording.ts';
 import {
@@ -47,7 +48,7 @@ export function listFacts(listing: Listing): ResultFacts {
       ...listing.catalogs.flatMap(unsupportedFacts),
     ],
     keysReadAt: new Date(now - coverage.ageMs).toISOString(),
-    todo: work.map(workFacts),
+    todo: withAllSteps(work).map(workFacts),
     unmanagedExternalSecrets: unmanaged.map((each) => ({
       name: formatObjectName(each),
       reason: each.reason,
@@ -78,7 +79,7 @@ function keyFacts({ request, shown, catalogs, now }: Listing): readonly ResultEn
     request.sort ?? 'name'
   ];
   const all = sortBy(rowsOf(shown, catalogs), ([row]) => order(row)).flatMap(([row, entry]) => {
-    const work = entry.work.filter((item) => isAbout(item, row));
+    const work = withAllSteps(entry.work.filter((item) => isAbout(item, row)));
     if (filters.length > 0 && !filters.some((filter) => matches({ keys: [row], work }, filter))) return [];
     return {
       ...describeKey(contexts.get(row.readers) ?? entry.context, row, now),

@@ -109,7 +109,7 @@ export const list = defineCommand({
     const notes = isUnsigned && !isAboutDates ? unsigned : frozen;
     const hasGaps = coverage.unread.size > 0;
     return {
-      card: listCard(listing, notes, actionsOf(listing)),
+      card: await listCard(listing, notes, actionsOf(listing), context.call),
       jsonParts: () => (shown.length === 0 ? {} : { table: tableWithPaths(listing) }),
       facts: () => ({
         unchecked: uncheckedSources(cluster, {

@@ -50,7 +50,7 @@ export interface Listing extends ListSources {
   /** Before the filters on keys. */
   readonly entries: readonly Entry[];
   readonly shown: readonly Entry[];
-  /** The open work of the shown secrets, and the work that belongs to none. */
+  /** The open work of the shown secrets, and the work that belongs to none. Its steps may be deferred. */
   readonly work: readonly WorkItem[];
 }
 
@@ -82,7 +82,7 @@ export async function readListing(context: CommandContext, request: ListRequest)
   const catalogs = await Promise.all(
     surveyed.map(async ({ context, survey }): Promise<MountCatalog> => {
       const isOffline = health.outages.has(context.view.vault);
-      const overview = await readFromCaches(context, survey, { isOffline, waitMs });
+      const overview = await readFromCaches(context, request, survey, { isOffline, waitMs });
       return { ...overview, context, secrets: survey.secrets, coverage: keyCoverage(overview.catalog) };
     }),
   );
@@ -117,6 +117,7 @@ function onlySuspects(context: CommandContext, survey: AppSurvey): AppSurvey {
 /** The caches show which secrets aren't Ready, so the list doesn't depend on the Events that say why. */
 async function readFromCaches(
   context: CommandContext,
+  request: ListRequest,
   survey: AppSurvey,
   freshness: Freshness,
 ): Promise<Overview> {
@@ -127,7 +128,9 @@ async function readFromCaches(
       gaps.push(`Couldn’t check why syncs fail: ${error.problem}.`);
       return [];
     });
-  const overview = await readOverview({ ...source, readFailures }, survey, freshness);
+  // `--overdue` has a line for each overdue key, whose place depends on its step.
+  const defersSteps = request.overdue !== true;
+  const overview = await readOverview({ ...source, readFailures, defersSteps }, survey, freshness);
   // Without a signing key, no record can be read. The command says that once, for all kinds.
   return { ...overview, gaps: [...(context.noSigningKey === undefined ? overview.gaps : []), ...gaps] };
 }

@@ -7,6 +7,7 @@ import { daysSince } from '../../../src/core/time.ts';
 import { pathsOf } from '../../../src/engine/permissions/visible-secrets.ts';
 import { needsRotation } from '../../../src/keys/metadata/locations.ts';
 import { modeOf } from '../../../src/keys/metadata/rotation-policy.ts';
+import { withAllSteps } from '../../../src/workflows/todo/deferred-steps.ts';
 import { workLabel } from '../../../src/workflows/todo/wording.ts';
 import { deadlineOf, type Entry, nextKey, oldestKey, workOf } from './entries.ts';
 import type { Listing } from './listing.ts';
@@ -63,7 +64,7 @@ function problemOf(
 }
 
 function stateCell(entry: Entry, listing: Listing): string {
-  const [item] = entry.work.length < 2 ? entry.work : workOf([entry]);
+  const [item] = entry.work.length < 2 ? entry.work : withAllSteps(workOf([entry]));
   const label = item && workLabel(item);
   const isCause = item?.kind === 'leaked' || item?.unmet?.some(({ reason }) => !isGuessedGap(reason));
   return (isCause ? label : problemOf(entry, listing)) ?? label ?? '';

@@ -201,16 +201,20 @@ export function buttonsOf(items: readonly WorkItem[]): ReadonlyMap<WorkItem, Act
 
 const maxActions = 3;
 
+/** Returns the items that can get one of a card's buttons. */
+export function itemsWithButtons<Item extends WorkItem>(items: readonly Item[]): readonly Item[] {
+  // The bot delivers nothing from a path while its server may lack a password in it.
+  const held = new Set(items.filter(({ kind }) => kind === 'password-not-set').map(({ path }) => path));
+  return distinctProblems(items)
+    .filter(({ kind, path }) => kind === 'password-not-set' || !held.has(path))
+    .filter(hasButton);
+}
+
 export function nextActions(
   items: readonly WorkItem[],
   { ownCluster }: { readonly ownCluster?: unknown } = {},
 ): readonly Action[] {
-  // The bot delivers nothing from a path while its server may lack a password in it.
-  const held = new Set(items.filter(({ kind }) => kind === 'password-not-set').map(({ path }) => path));
-  const possible = distinctProblems(items).filter(
-    ({ kind, path }) => kind === 'password-not-set' || !held.has(path),
-  );
-  const actions = [...buttonsOf(possible.filter(hasButton).slice(0, maxActions))].map(([item, action]) =>
+  const actions = [...buttonsOf(itemsWithButtons(items).slice(0, maxActions))].map(([item, action]) =>
     // Without the bot, the only record of a leak is metadata that other tools can erase.
     ownCluster !== undefined && replacesLeak(item)
       ? { ...action, command: action.command.with({ rollback: false, ownLogin: true }) }

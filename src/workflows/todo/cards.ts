@@ -10,7 +10,9 @@ import type { WorkItem } from './items.ts';
 import { distinctProblems } from './problems.ts';
 import { describeWork, renewalLinks } from './wording.ts';
 
-export function workLines(all: readonly WorkItem[], now: number, maxLines = 25): readonly Text[] {
+export const maxWorkLines = 25;
+
+export function workLines(all: readonly WorkItem[], now: number, maxLines = maxWorkLines): readonly Text[] {
   const items = distinctProblems(all);
   const more = items.length - maxLines;
   // On a phone, wrapped items would otherwise read as one paragraph.

@@ -7,7 +7,10 @@ import { type WorkKind, workKinds } from './kinds.ts';
 import { joinWork, readAllWork, type WorkSource } from './read.ts';
 import { type MountTaskOptions, mountTaskTimeoutMs } from './task-options.ts';
 
-type CountOptions = Pick<MountTaskOptions, keyof WorkSource | 'cluster' | 'role' | 'log' | 'instance'>;
+type CountOptions = Pick<
+  MountTaskOptions,
+  Exclude<keyof WorkSource, 'defersSteps'> | 'cluster' | 'role' | 'log' | 'instance'
+>;
 
 /**
  * How often to check whether it is time to count again. It is short, so that a new leader has a count soon after its
@@ -60,12 +63,13 @@ export class WorkCount {
   async #update(call: Call): Promise<void> {
     const { cluster, clock } = this.#options;
     if (!cluster.health().ready || clock.monotonic() < (this.#last?.nextAt ?? 0)) return;
-    const { open, catalog, gaps } = await readAllWork(this.#options, call);
+    const { open, catalog, gaps } = await readAllWork({ ...this.#options, defersSteps: true }, call);
     const { checked, unreadable } = catalog;
     const hasAnswer = checked > 0 || unreadable === 0;
     const pauseMs = Math.max(minCountPauseMs, (checked + unreadable) * countPauseMsPerPath);
     this.#last = {
-      items: hasAnswer ? open : this.#last?.items,
+      // A deferred step would keep the whole catalog in memory.
+      items: hasAnswer ? open.map((each) => ({ ...each, readStep: undefined })) : this.#last?.items,
       hasGaps: gaps.length > 0 || Boolean(cluster.health().unreachable?.length),
       nextAt: clock.monotonic() + pauseMs,
     };

@@ -1,7 +1,7 @@
 /** Joins the findings about the ID and the secret of one credential, which are revoked and replaced together. */
 
 import type { IssuerEntry } from '../../core/ports/issuers.ts';
-import type { WorkFinding } from './item.ts';
+import { type WorkFinding, withStep } from './item.ts';
 
 /** The usual endings of the two keys' names, in lower case and without separators. */
 const pairedEndings = [
@@ -17,13 +17,13 @@ export function joinCredentials(
 ): readonly WorkFinding[] {
   if (findings.length < 2) return findings;
   const isPair = (id: WorkFinding, secret: WorkFinding): boolean =>
-    id.next === secret.next &&
     id.version === secret.version &&
     id.isReplaced === secret.isReplaced &&
     (entries.some(
       ({ idKey, secretKey }) => idKey !== undefined && idKey === id.key && secretKey === secret.key,
     ) ||
-      areNamedAsPair(id.key, secret.key));
+      areNamedAsPair(id.key, secret.key)) &&
+    withStep(id).next === withStep(secret).next;
   const ids = new Map(findings.map((secret) => [secret, findings.find((id) => isPair(id, secret))]));
   const joined = new Set(ids.values());
   return [...ids].flatMap(([each, id]) =>

@@ -48,6 +48,8 @@ export interface Subject {
     | undefined;
   /** Set for a KV path. */
   readonly surroundings?: Omit<PathSurroundings, 'readers'>;
+  /** Set to defer the steps of overdue keys. It builds the subject again, so that a long list needn't keep it. */
+  readonly readAgain?: (() => Subject) | undefined;
 }
 
 /** What a kind of item has found. */
@@ -79,6 +81,16 @@ export interface WorkFinding
   readonly needsUndo?: boolean;
   /** Set if an operation is still delivering the version. */
   readonly isBeingChecked?: boolean;
+  /** Set if the step was deferred. Until `withStep`, `next` is a placeholder, and the fields that explain it are unset. */
+  readonly readStep?: (() => Partial<WorkFinding> | undefined) | undefined;
+}
+
+/** Also drops the `sortKey`, which assumed that nothing stands in the way. */
+export function withStep<Found extends WorkFinding>(found: Found): Found {
+  const { readStep } = found;
+  return readStep === undefined
+    ? found
+    : { ...found, ...readStep(), readStep: undefined, sortKey: undefined };
 }
 
 export interface LocatedFinding extends WorkFinding, Pick<Subject, 'path' | 'role' | 'readers' | 'failure'> {

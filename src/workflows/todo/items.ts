@@ -2,6 +2,8 @@
 
 import type { UnmetReference } from '../../changes/apps/unmet.ts';
 import { isReadable, type Loss, likelyLossOf } from '../../changes/lost/find.ts';
+import type { Call } from '../../core/async/call.ts';
+import { mapInTurns } from '../../core/async/map-in-turns.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { OtherExternalSecret, SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
@@ -58,13 +60,15 @@ interface WorkInputs extends Pick<UnrecordedWrites, 'unrecorded'>, Pick<PathSurr
   readonly withoutStore: readonly OtherExternalSecret[];
   readonly unmet: readonly UnmetReference[];
   readonly todoSources: readonly TodoSource[];
+  readonly defersSteps: boolean;
 }
 
 /** Lists the items, including the dismissed ones, most urgent first. */
-export function findWork(
-  { catalog, unrecorded, failing, withoutStore, unmet, workloads, todoSources }: WorkInputs,
+export async function findWork(
+  { catalog, unrecorded, failing, withoutStore, unmet, workloads, todoSources, defersSteps }: WorkInputs,
   now: number,
-): readonly WorkItem[] {
+  call: Call,
+): Promise<readonly WorkItem[]> {
   const { paths, roles, mount, issuers = [], loginChecks = [], unread, rotationsPerDay, vault } = catalog;
   const itemsOf = listerOf(todoSources, now);
   const checksByPath = Map.groupBy(loginChecks, ({ path }) => path);
@@ -80,7 +84,7 @@ export function findWork(
     return itemsOf({ ...subject, path, policies: [], keyWork: [] }, path && factsByPath.get(path)?.metadata);
   };
   const dailyLimit = rotationsPerDay === undefined ? undefined : { rotationsPerDay, vault, now };
-  const ofPaths = paths.flatMap((each) => {
+  const subjectOf = (each: CatalogPath): Subject => {
     const setup = {
       issuers: issuers.filter(({ path }) => path === each.path),
       loginChecks: checksByPath.get(each.path),
@@ -89,13 +93,19 @@ export function findWork(
     const unrecordedVersions = unrecorded.flatMap(({ record }) =>
       record.path === each.path ? record.version : [],
     );
-    return itemsOf(
-      { mount, unrecordedVersions, surroundings, dailyLimit, ...pathSubject(each, setup, now) },
-      each.facts.metadata,
-    );
-  });
+    const readAgain = defersSteps ? () => subjectOf(each) : undefined;
+    return {
+      mount,
+      unrecordedVersions,
+      surroundings,
+      dailyLimit,
+      readAgain,
+      ...pathSubject(each, setup, now),
+    };
+  };
+  const ofPaths = await mapInTurns(paths, call, (each) => itemsOf(subjectOf(each), each.facts.metadata));
   return [
-    ...withPathsShown(ofPaths),
+    ...withPathsShown(ofPaths.flat()),
     ...roles.flatMap(({ path, role, readers, policy, leakedAt }) =>
       itemsOf({ path, role, readers, leakedAt, policies: policy ? [policy] : [], keyWork: [] }),
     ),
@@ -211,9 +221,12 @@ function listerOf(ofFeatures: readonly TodoSource[], now: number): Lister {
   );
   return (subject, metadata = noEntries) => {
     const items: WorkItem[] = [];
+    const issuers = subject.surroundings?.issuers ?? [];
     for (const { kind, find, describe } of sources)
-      for (const each of joinCredentials(find(subject, now), subject.surroundings?.issuers ?? []))
-        items.push({ ...itemOf(subject, metadata, kind, each), ...(describe && { describe }) });
+      for (const each of joinCredentials(find(subject, now), issuers)) {
+        const item = itemOf(subject, metadata, kind, each);
+        items.push(describe ? { ...item, describe } : item);
+      }
     if (items.length < 2) return items;
     const listed = items.filter((each) => !isPartOfAnother(each, items));
     return listed.map((each) => ({ ...each, sortKey: sortKeyAmong(listed, each) }));

@@ -36,9 +36,12 @@ export function sortKeyAmong(items: readonly Item[], item: Item): SortKey {
     .reduce((first, each) => (compareKeys(each, first) < 0 ? each : first), ownKeyOf(item));
 }
 
-function usualKeyOf({ kind, obstacle, next }: Sortable): SortKey {
-  const isStuck = kind === 'overdue' && obstacle !== undefined && next !== 'inspect';
-  return { group: isStuck ? 'stuck' : kind, place: 'usual' };
+export function isStuck({ kind, obstacle, next }: Sortable): boolean {
+  return kind === 'overdue' && obstacle !== undefined && next !== 'inspect';
+}
+
+function usualKeyOf(item: Sortable): SortKey {
+  return { group: isStuck(item) ? 'stuck' : item.kind, place: 'usual' };
 }
 
 function keyBefore({ group, place }: SortKey): SortKey {

@@ -1,7 +1,7 @@
 /** Relates the items of one path: which one has to be done first, and which only repeat another in a message. */
 
 import type { Dismissal } from '../../keys/metadata/dismissals.ts';
-import type { LocatedFinding } from './item.ts';
+import { type LocatedFinding, withStep } from './item.ts';
 import type { WorkKind } from './kinds.ts';
 
 type Related = LocatedFinding & { readonly kind: WorkKind; readonly dismissal?: Dismissal | undefined };
@@ -79,11 +79,11 @@ export function distinctProblems<Item extends Related>(items: readonly Item[]): 
     ({ path }) => path,
   );
   // The policy of a whole secret can ask for a key that also has its own.
-  const isDueTwice = ({ kind, key, path, dueKeys, dismissal }: Related): boolean =>
-    kind === 'overdue' &&
-    !key &&
-    !dismissal &&
-    (overdue.get(path) ?? []).some((each) => dueKeys?.includes(each.key ?? '') ?? true);
+  const isDueTwice = (item: Related): boolean =>
+    item.kind === 'overdue' &&
+    !item.key &&
+    !item.dismissal &&
+    (overdue.get(item.path) ?? []).some((each) => withStep(item).dueKeys?.includes(each.key ?? '') ?? true);
   const isCovered = (item: Related): boolean =>
     isDueTwice(item) ||
     (agingKinds.includes(item.kind) && !item.dismissal && leaked.has(valueOf(item))) ||

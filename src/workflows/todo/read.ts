@@ -30,6 +30,11 @@ export interface WorkSource extends StuckPorts {
   readonly readFailures: (call: Call) => Promise<readonly SyncFailure[]>;
   readonly records: RecordStore;
   readonly clock: Clock;
+  /**
+   * Set to leave the steps of overdue keys to `withFirstSteps` or `withAllSteps`. With thousands of them, the steps take
+   * most of the time. The list has the same items either way.
+   */
+  readonly defersSteps?: boolean;
 }
 
 export interface WorkList {
@@ -58,13 +63,13 @@ export async function readWork(
   ]);
   const { unrecorded, gaps } = await readUnrecordedWrites(source.records, catalog, call);
   const unmet = findUnmet(source, survey, keyNamesIn(catalog, survey.secrets));
-  const { todoSources, workloads } = source;
+  const { todoSources, workloads, defersSteps = false } = source;
   const failing = failingAmong(survey.secrets, failures);
   const withoutStore = source.secretSync
     .otherExternalSecrets()
     .filter((each) => each.reason === 'store-missing' && survey.includes(each));
-  const inputs = { catalog, unrecorded, failing, withoutStore, unmet, todoSources, workloads };
-  const all = findWork(inputs, source.clock.now());
+  const inputs = { catalog, unrecorded, failing, withoutStore, unmet, todoSources, workloads, defersSteps };
+  const all = await findWork(inputs, source.clock.now(), call);
   const { open = [], dismissed = [] } = Object.groupBy(all, ({ dismissal }) =>
     dismissal ? 'dismissed' : 'open',
   );

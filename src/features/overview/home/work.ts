@@ -2,7 +2,8 @@
 
 import { type AppScope, surveyApps } from '../../../changes/apps/survey.ts';
 import type { Call } from '../../../core/async/call.ts';
-import type { Card } from '../../../core/cards/card.ts';
+import { mapInTurns } from '../../../core/async/map-in-turns.ts';
+import type { Card, Text } from '../../../core/cards/card.ts';
 import type { SyncedSecret, SyncFailure } from '../../../core/ports/secret-sync.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
 import { describeOutage } from '../../../workflows/health/wording.ts';
@@ -56,7 +57,7 @@ export async function readHomeWork(
       const { open, catalog, gaps } = overview;
       return {
         overview,
-        items: open.map((item) => ({ ...item, mayAct: mayWorkOn(context, item) })),
+        items: await mapInTurns(open, call, (item) => ({ ...item, mayAct: mayWorkOn(context, item) })),
         isComplete: isOffline ? scope.secrets.length === 0 : catalog.unread.size + gaps.length === 0,
       };
     }),
@@ -66,8 +67,11 @@ export async function readHomeWork(
   const shown = distinctProblems(all).filter(({ kind, mayAct }) => mayAct || kindsOfWork[kind].isWarning);
   const buttons = buttonsOf(shown);
   return {
-    tasks: shown.map((item) => ({
-      text: describeWork(item, viewer.clock.now()),
+    tasks: await mapInTurns(shown, call, (item) => ({
+      // Only the first few tasks are shown.
+      get text(): Text {
+        return describeWork(item, viewer.clock.now());
+      },
       ...(item.mayAct && { action: buttons.get(item), link: renewalLinks([item])[0] }),
       isUrgent: kindsOfWork[item.kind].isWarning,
     })),

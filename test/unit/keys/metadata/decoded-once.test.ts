@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { decodedOnce } from '../../../../src/keys/metadata/decoded-once.ts';
 import { readValueRecords } from '../../../../src/keys/metadata/values/records.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { canary, openHarness } from '../../../support/harness.ts';
@@ -46,4 +47,12 @@ test('the same entries are decoded again for another current version', () => {
   };
   expect(readValueRecords({ custom, currentVersion: 1 })[0]?.replacedIn).toBeUndefined();
   expect(readValueRecords({ custom, currentVersion: 2 })[0]?.replacedIn).toBe(2);
+});
+
+test('a result isn’t kept while a list passes a hundred other paths', () => {
+  const decode = decodedOnce(() => ({}));
+  const custom = {};
+  const first = decode(custom);
+  for (let index = 0; index < 100; index += 1) decode({});
+  expect(decode(custom)).not.toBe(first);
 });

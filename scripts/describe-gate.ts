@@ -19,14 +19,19 @@ const findings: Readonly<Record<FindingCode, string>> = {
     'An app would restart without a [removed encryption key](../../../docs/special-cases.md#removed-encryption-keys)',
   'drops-version':
     'An added key would push out an [old encryption key](../../../docs/special-cases.md#old-encryption-keys), or the last version that worked',
+  'data-unchecked': 'Vault didn’t answer the probe for lost data in time',
+  'baseline-unanswered':
+    'The API server didn’t report the state of the workloads in time, which an automatic undo needs',
   'removed-other-key': 'An app would restart without another removed key',
   'key-not-delivered':
     'A workload that is restarted, or whose Secret changes, [lacks a key](../../../docs/verification.md#keys-that-a-workload-needs). The schedule skips that rotation.',
   'keys-unchecked':
     'The bot couldn’t check for that. The schedule waits out a Vault outage, but not a denial.',
-  'last-copies-unchecked': 'The bot couldn’t check for lost values',
+  'last-copies-unchecked':
+    'The bot couldn’t check for lost values. If its read got no answer, a rotation or an undo stops, except for a script.',
   'leaked-before': 'A key is entered again while its leak is open',
   'former-path': 'A path that nothing reads has a similar name, and keys that a new ExternalSecret lacks',
+  'former-paths-unchecked': 'Vault didn’t finish the search for such a path, and values would be generated',
   'running-keys-stored': 'An app moves in, and Vault already has every key that it uses',
   'merged-secret': 'First values go into an existing Secret (`creationPolicy: Merge`)',
   'older-workload': 'A workload is over a day older than its ExternalSecret, which has never synced',
@@ -51,11 +56,13 @@ const guards: Readonly<Record<GateGuard, string>> = {
   missingKey: 'a missing key',
   limits: 'a dropped version',
   leak: 'an open leak',
+  unanswered: 'a check that got no answer',
   oldData: 'old data',
 };
 
 const routes: Readonly<Record<ChangeRoute, string>> = {
   rotate: '`rotate`',
+  leak: 'Rotating a leaked key',
   set: '`set`',
   undo: '`undo`',
   'automatic-undo': 'An automatic undo',
@@ -68,7 +75,12 @@ const routes: Readonly<Record<ChangeRoute, string>> = {
   'soft-delete': 'Showing the command that soft-deletes an unread path',
 };
 
-const cells = { warn: 'Warns', confirm: 'Needs `--confirm`', stop: 'Stops' };
+const cells = {
+  warn: 'Warns',
+  confirm: 'Needs `--confirm`',
+  stop: 'Stops',
+  postpone: 'Stops, except for a script',
+};
 
 export function gatePage(): string {
   const rows = Object.entries(rules).map(

@@ -45,6 +45,7 @@ const userLimits: readonly Limit[] = [
     'reloaderTimeoutMs',
     duration,
   ],
+  ['Wait for a read that decides a change', 'src/core/async/decision.ts', 'decisionTimeoutMs', duration],
   ['New keys in one pull request', 'src/keys/values/sources.ts', 'maxNewKeys', number],
   ['DNS names in a new certificate', 'src/workflows/proposals/request.ts', 'maxDnsNames', number],
   ['Size of a file that the bot reads from Git', 'src/adapters/clients/git/trees.ts', 'maxFileBytes', bytes],

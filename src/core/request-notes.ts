@@ -140,6 +140,8 @@ const wording = {
   // These name workloads.
   'answer-not-saved': (workloads) =>
     `Your answer about the mounted files of ${listInProse(workloads)} wasn’t saved, because that requires the policy permission. Later commands and scheduled rotations won’t follow it.`,
+  'baseline-unanswered': (workloads) =>
+    `The API server didn’t report the state of ${listInProse(workloads)} before the change. Without that, Chatelaine may not notice that the new value breaks an app, or undo it automatically.`,
   'last-copies': (workloads) =>
     `Chatelaine restarts nothing, because ${listInProse(workloads)} may have the only copy of a value that Vault has lost. Once Vault has the right values, sync again with --restart.`,
   'restarts-last-copies': (workloads) =>
@@ -154,6 +156,9 @@ const wording = {
     `Chatelaine couldn’t list the keys of every version, so it may have missed an encryption key: ${listInProse(problems)}.`,
   'not-remembered': (problems) =>
     `Chatelaine couldn’t record this outside Vault: ${listInProse(problems)}. If you restore an earlier snapshot of Vault, repeat this command.`,
+
+  'data-unchecked': () =>
+    'Chatelaine couldn’t confirm that Vault still has its newest data. If Vault was just restored, this change may overwrite the only copy of a value.',
 
   'stale-reads': () =>
     'If OpenBao has several nodes, a sync may read a stale value from a standby, and Chatelaine can’t detect that. List the nodes in vault.replicas, or point your stores at the active node.',

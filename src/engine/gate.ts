@@ -8,6 +8,7 @@ import type { WorkloadName } from '../core/ports/workloads.ts';
 
 export type ChangeRoute =
   | 'rotate'
+  | 'leak'
   | 'set'
   | 'undo'
   | 'automatic-undo'
@@ -52,6 +53,8 @@ export interface GatedChange {
   readonly restarts: readonly WorkloadName[];
   /** Any other effect that is still to come. Only the guards for a whole Vault apply to these. */
   readonly more?: readonly Effect[];
+  /** The workloads whose state before the change isn't recorded. `isUnanswered` is set if the bot has tried in vain. */
+  readonly withoutBaseline?: readonly (WorkloadName & { readonly isUnanswered: boolean })[];
   /** Whether Vault already has a new value or password from it. */
   readonly hasWritten: boolean;
 }

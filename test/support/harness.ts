@@ -113,6 +113,7 @@ export interface Harness {
   readonly flux: FakeFlux;
   readonly operations: RunningOperations;
   readonly leases: FakeLeases;
+  readonly records: RecordStore;
   readonly freezes: Freezes;
   readonly certificates: FakeCertificates;
   readonly dispatcher: Dispatcher;
@@ -291,6 +292,7 @@ export function openHarness(
     flux,
     operations,
     leases,
+    records,
     freezes,
     dispatcher,
     view,

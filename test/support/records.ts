@@ -50,10 +50,8 @@ export function putSigned(leases: FakeLeases, name: string, role: string, value:
 }
 
 /** Makes the API server refuse to list one kind of record. */
-export function failListsOf(leases, { name }): void {
+export function failListsOf(leases, { name }, code: Parameters<typeof fault>[0] = 'kubernetes-denied'): void {
   const list = leases.list.bind(leases);
   leases.list = (wanted, call) =>
-    JSON.stringify(wanted).includes(name)
-      ? Promise.reject(fault('kubernetes-denied', 'no access'))
-      : list(wanted, call);
+    JSON.stringify(wanted).includes(name) ? Promise.reject(fault(code, 'no access')) : list(wanted, call);
 }

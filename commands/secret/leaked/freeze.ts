@@ -32,7 +32,11 @@ export function namesOfOrphan(
 
 /** Threat: during an investigation, the attacker hides the leak. */
 export async function assertNotFrozen(context: CommandContext, touched: readonly string[]): Promise<void> {
-  const freeze = findBlockingFreeze(await context.freezes.read(), () => touched, context.fleet.clusters);
+  const freeze = findBlockingFreeze(
+    await context.freezes.read(context.call),
+    () => touched,
+    context.fleet.clusters,
+  );
   if (freeze !== undefined) throw frozenError(freeze, context);
 }
 

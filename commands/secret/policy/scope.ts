@@ -196,7 +196,7 @@ async function assertChangeable(item: ScopePath | ScopeRole): Promise<void> {
     for (const subject of subjectsOf(item)) permissions.require(actor, 'policy', subject);
   const names = [path, ...readers.flatMap((each) => [each.namespace, formatObjectName(each)])];
   const freeze = findBlockingFreeze(
-    await freezes.readRecent(),
+    await freezes.readRecent(context.call),
     () => touchedInClusters(names, context),
     fleet.clusters,
   );

@@ -2,6 +2,8 @@
 
 import type { Dispatcher } from 'undici';
 import { type Backoff, backoff } from '../../core/async/backoff.ts';
+import { decisionTimeoutMs } from '../../core/async/decision.ts';
+import { waitAtMost } from '../../core/async/promises.ts';
 import { type Clock, finishedReason } from '../../core/clock.ts';
 import {
   certificateNamesOf,
@@ -24,6 +26,10 @@ export interface ExchangeOptions {
   readonly activity: string;
   /** The timeout for all attempts together. */
   readonly timeoutMs: number;
+  /** Set for a read whose answer decides something. After `timeoutMs`, it keeps waiting, and is also sent again. */
+  readonly isDeciding?: boolean | undefined;
+  /** Called before such a read is sent again. */
+  readonly onSilence?: () => void;
   /** Whether the request is read-only or idempotent. */
   readonly isRepeatable: boolean;
   /** Whether a retry could get a different response. Default: true for server errors (5xx). */
@@ -48,13 +54,27 @@ export async function exchange(
 ): Promise<HttpResponse> {
   const { clock, activity, timeoutMs, isRepeatable, toFault } = options;
   if (caller.aborted) throw abortReason(caller, activity);
-  const outcome = await withTimeout(clock, caller, timeoutMs, (signal) =>
-    sendWithRetries(options, signal, send),
+  const isExtended = options.isDeciding === true && timeoutMs < decisionTimeoutMs;
+  const outcome = await withTimeout(clock, caller, isExtended ? decisionTimeoutMs : timeoutMs, (signal) =>
+    (isExtended ? sendAgainIfSilent : sendWithRetries)(options, signal, send),
   );
   const mayBeDone = !isRepeatable && (!(outcome instanceof NoResponse) || outcome.isSent);
   if (caller.aborted && !mayBeDone) throw abortReason(caller, activity);
   if (outcome instanceof NoResponse) throw toFault(outcome);
   return outcome;
+}
+
+/** The server may be slow, or the connection may be dead. The first of the two requests to end decides. */
+async function sendAgainIfSilent(
+  options: ExchangeOptions,
+  signal: AbortSignal,
+  send: (signal: AbortSignal) => Promise<HttpResponse>,
+): Promise<HttpResponse | NoResponse> {
+  const first = sendWithRetries(options, signal, send);
+  const early = await waitAtMost(options.clock, options.timeoutMs, first);
+  if (early !== undefined) return early;
+  options.onSilence?.();
+  return Promise.race([first, sendWithRetries(options, signal, send)]);
 }
 
 async function sendWithRetries(

@@ -2,8 +2,9 @@
 
 import { formatObjectName } from '../../core/names/names.ts';
 import type { Effect } from '../../core/permit.ts';
+import { runsPods } from '../../core/ports/workloads.ts';
 import { type ChangeRoute, type GatedChange, type PlannedWrite, restartEffect } from '../../engine/gate.ts';
-import { type DeliveryState, isUnfinished } from './state.ts';
+import { type ConsumerProgress, type DeliveryState, isUnfinished } from './state.ts';
 
 export function changeOfDelivery(
   route: ChangeRoute,
@@ -23,6 +24,9 @@ export function changeOfDelivery(
     );
   // The bot asks Flux to reconcile an object if it has no baseline from which to watch it.
   const reconciled = consumers.filter((each) => each.by === 'flux' && isUnfinished(each) && !each.ticket);
+  // Only a rotation is undone automatically, so no other plan waits to learn whether it will have baselines.
+  const isUntried = (each: ConsumerProgress): boolean =>
+    route === 'rotate' && isUnfinished(each) && runsPods(each.kind) && each.before === undefined;
   const hasWritten = writes.some(({ isDone }) => isDone);
   return {
     route,
@@ -31,6 +35,14 @@ export function changeOfDelivery(
     syncs: readers.filter(isUnfinished),
     restarts,
     more: [...more, ...reconciled.map(restartEffect)],
+    withoutBaseline: consumers
+      .filter((each) => each.isBaselineUnanswered ?? isUntried(each))
+      .map(({ kind, namespace, name, isBaselineUnanswered = false }) => ({
+        kind,
+        namespace,
+        name,
+        isUnanswered: isBaselineUnanswered,
+      })),
     hasWritten,
   };
 }

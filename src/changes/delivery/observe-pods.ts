@@ -1,6 +1,7 @@
 /** Takes one look at the pods of some workloads, outside a restart. */
 
 import { type Call, within } from '../../core/async/call.ts';
+import { readTimeoutMs } from '../../core/async/decision.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import type { Clock } from '../../core/clock.ts';
@@ -68,7 +69,7 @@ const maxConcurrentLists = 8;
 export async function listPodsOf(
   context: ObserveContext,
   workloads: readonly WorkloadName[],
-  { maxListsPerNamespace = 10, timeoutMs = 15_000 }: ObserveOptions = {},
+  { maxListsPerNamespace = 10, timeoutMs = readTimeoutMs(context.call, 15_000) }: ObserveOptions = {},
 ): Promise<ReadonlyMap<string, PodList>> {
   const names = new Map(
     workloads.map(({ kind, namespace, name }) => [

@@ -80,6 +80,8 @@ export const ConsumerProgress = z.strictObject({
   /** Set if it is only restarted once the servers have the new value. */
   needsServer: z.literal(true).optional(),
   before: PodBaseline.optional(),
+  /** Set if the API server didn't answer a request for `before` or `ticket`. */
+  isBaselineUnanswered: z.literal(true).optional(),
   newPods: NewPods.optional(),
   /** The latest restart of a container that isn't blamed on the new value. */
   excusedRestart: PodProblem.optional().catch(undefined),

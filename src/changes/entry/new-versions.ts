@@ -1,5 +1,6 @@
 /** Tells whose the versions are that have appeared at a path since a command was shown. */
 
+import { decisionCall } from '../../core/async/decision.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { readReceipt, receiptCovers } from '../../keys/metadata/receipts.ts';
@@ -33,7 +34,7 @@ export async function findNewVersion(
   context: Context,
   { path, before, keys, request = context.id }: AwaitedWrite,
 ): Promise<NewVersion> {
-  const metadata = await readMetadataIfAny(context.vault, path, context.within(10_000));
+  const metadata = await readMetadataIfAny(context.vault, path, decisionCall(context));
   if (metadata === undefined || metadata.currentVersion <= before)
     return { path, version: before, newest: before, owner: 'none' };
   const version = metadata.currentVersion;
@@ -65,6 +66,6 @@ export async function keysInVault(
   keys: readonly KeyName[],
 ): Promise<readonly KeyName[]> {
   if (keys.length === 0) return [];
-  const { names } = findLeaves(await existingKeys(context.vault, path, context.within(10_000)));
+  const { names } = findLeaves(await existingKeys(context.vault, path, decisionCall(context)));
   return keys.filter((key) => names.includes(key));
 }

@@ -1,8 +1,14 @@
 /** Asks the database operators whether they have applied the passwords of an earlier, unverified write. */
 
 import { within } from '../../core/async/call.ts';
+import { decisionTimeoutMs } from '../../core/async/decision.ts';
 import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
-import type { DatabaseUser, DatabaseUserName, ValueChange } from '../../core/ports/databases.ts';
+import type {
+  DatabaseUser,
+  DatabaseUserName,
+  PasswordOutcome,
+  ValueChange,
+} from '../../core/ports/databases.ts';
 import { readChanges } from '../../keys/metadata/changes.ts';
 import { createdTimeOf, type Dated } from '../../keys/metadata/dates.ts';
 import { databaseUserKey, readAllSeenSecrets } from '../../keys/metadata/seen-secrets.ts';
@@ -15,7 +21,7 @@ import { noSecretSeen } from '../delivery/steps/await-databases.ts';
 
 type OperatorState = 'applied' | 'unapplied' | 'unknown';
 
-/** The operators have had their time since the write, so this only covers the requests. */
+/** The operators have had their time since the write, so this only covers the requests to a responsive API server. */
 const timeoutMs = 2_000;
 
 /** Keys that no operator sets count as applied, and so do those of the users in `applied`. Changes nothing. */
@@ -76,10 +82,18 @@ async function observeOperator(
   // Without a baseline, the bot hasn't written this password.
   if (before === undefined) return user.problem === undefined ? 'applied' : 'unapplied';
   const baseline = before === noSecretSeen ? undefined : before;
-  const outcome = await within(call, timeoutMs, 'asking the database operator', (bounded) =>
-    databases.awaitPassword(user, baseline, bounded),
-  );
+  const ask = (milliseconds: number): Promise<PasswordOutcome> =>
+    within(call, milliseconds, 'asking the database operator', (bounded) =>
+      databases.awaitPassword(user, baseline, bounded),
+    );
+  // An unapplied password uses up the whole wait, so the long one is only for a request that got no answer.
+  const first = await ask(timeoutMs);
+  const outcome = call.isDeciding && isSilent(first) ? await ask(decisionTimeoutMs) : first;
   if (outcome.state === 'set') return 'applied';
-  const isLate = outcome.state === 'late' && outcome.reason.code !== 'api-server-not-responding';
+  const isLate = outcome.state === 'late' && !isSilent(outcome);
   return isLate || outcome.state === 'failed' ? 'unapplied' : 'unknown';
+}
+
+function isSilent(outcome: PasswordOutcome): boolean {
+  return outcome.state === 'late' && outcome.reason.code === 'api-server-not-responding';
 }

@@ -1,6 +1,7 @@
 /** Checks whether the version that a person wrote can be the rollback that an undo asked for. */
 
 import { isDeepStrictEqual } from 'node:util';
+import { decisionCall } from '../../core/async/decision.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { withSentence } from '../../core/reasons/reason.ts';
@@ -9,8 +10,6 @@ import { type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
 import type { VersionState } from './state.ts';
 
 const kind = 'Version';
-
-const listTimeoutMs = 20_000;
 
 /**
  * Compares the version that a person wrote with the one that they were asked to restore. Returns undefined if both
@@ -23,7 +22,7 @@ export async function compareRestored(
 ): Promise<OtherHolder | undefined> {
   const { written, restores } = versions;
   const { mount, path } = context.state;
-  const call = context.within(listTimeoutMs);
+  const call = decisionCall(context);
   const keysOf = async (version: number): Promise<ReadonlySet<string>> => {
     const list = () => context.vault.versionKeys(path, version, call);
     return new Set(

@@ -1,5 +1,6 @@
 /** Decides which keys of a path a delivery has taken to every one of their holders. */
 
+import { deciding } from '../../core/async/decision.ts';
 import { formatObjectName, type KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';
 import { readRecipe } from '../../keys/metadata/recipes.ts';
@@ -86,7 +87,7 @@ export async function wasDeliveredToo(
   const [others, operators] = await Promise.all([
     findOthers(context, recipients),
     observeOperators(
-      context,
+      { ...context, call: deciding(context.call) },
       { path, metadata, keys, readers: recipients.readers },
       progress.databaseUsers.filter(({ state }) => state === 'set'),
     ),

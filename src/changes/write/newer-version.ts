@@ -1,5 +1,6 @@
 /** Keeps a result from calling a version live after someone has written a newer one. */
 
+import { decisionCall } from '../../core/async/decision.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import type { VaultPath } from '../../core/names/names.ts';
@@ -9,8 +10,6 @@ import { pathStateOf } from '../../keys/state/path.ts';
 import { isVerifiedEverywhere } from '../delivery/inventory.ts';
 import { type TargetedDelivery, unverifiableHolder } from '../delivery/state.ts';
 import type { VersionState } from './state.ts';
-
-const timeoutMs = 20_000;
 
 /** For a result that names its version, and so isn't verified unless Vault answers. */
 export async function noteNewerVersion(context: StepContext<VersionState>): Promise<void> {
@@ -37,7 +36,7 @@ export async function checkNewest(
     const name = `${own} of ${vault.mount}/${path}`;
     context.update({ others: [...others, unverifiableHolder({ kind: 'Version', name, reason })] });
   };
-  const call = context.within(timeoutMs);
+  const call = decisionCall(context);
   await attempt(context.call, async () => {
     const metadata = await retryWhileUnavailable(clock, call, () => vault.metadata(path, call));
     const [own, newest] = [version ?? pathStateOf(metadata).delivered, metadata.currentVersion];

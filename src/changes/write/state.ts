@@ -63,6 +63,8 @@ export const versionFields = {
   hasNoDefaultUndo: z.literal(true).optional(),
   /** It only changes the result's advice, so 0.8.0 may ignore it. */
   undoRestoresLeak: z.literal(true).optional(),
+  /** Set if the write replaces a leaked value, which mustn't wait for a slow check. */
+  replacesLeak: z.literal(true).optional(),
   /** Set by `--no-restart`. */
   skipsRestart: z.literal(true).optional(),
   /** Set if Vault keeps only one version of the path, so that there is no way back. */
@@ -111,7 +113,7 @@ export function changeOfVersion(
   const [generated, entered] = route === 'rotate' ? [keys, []] : [[], keys];
   const how = createsNoKey ? 'replace' : 'create';
   return changeOfDelivery(
-    route,
+    route === 'rotate' && state.replacesLeak ? 'leak' : route,
     state,
     [
       {

@@ -1,5 +1,6 @@
 /** Watches the pods of a version, and keeps its record in Vault in line with them. */
 
+import { decisionCall } from '../../core/async/decision.ts';
 import { fallBackTo } from '../../core/async/interruption.ts';
 import type { VaultPath } from '../../core/names/names.ts';
 import { isInLaterPod } from '../../core/reasons/pods.ts';
@@ -10,8 +11,6 @@ import { type ConsumerProgress, isFailingConsumer } from '../delivery/state.ts';
 import { retractVerifiedVersion } from './record-version.ts';
 
 type Context = Parameters<typeof watchPods>[0] & Parameters<typeof retractVerifiedVersion>[0];
-
-const timeoutMs = 5_000;
 
 /** Like `watchPods`. A pod that was created after the check may have a newer version, and then doesn't speak for this one. */
 export async function watchVersion(
@@ -28,7 +27,7 @@ export async function watchVersion(
       !['failed', 'late'].includes(watched[index]?.state ?? ''),
   );
   const metadata = isUnclear.includes(true)
-    ? await context.vault.metadata(path, context.within(timeoutMs)).catch(fallBackTo(undefined, context.call))
+    ? await context.vault.metadata(path, decisionCall(context)).catch(fallBackTo(undefined, context.call))
     : undefined;
   const newest = metadata?.currentVersion ?? version;
   const consumers = watched.map((each, index) =>

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { backoff } from '../../core/async/backoff.ts';
+import { deciding } from '../../core/async/decision.ts';
 import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import { retryDuringElection } from '../../core/async/retry.ts';
 import { say, suggest } from '../../core/cards/message.ts';
@@ -188,7 +189,7 @@ async function readNewest(
   mayBeWritten: boolean,
 ): Promise<number> {
   const { vault, call } = context;
-  const read = () => readMetadataIfAny(vault, path, call);
+  const read = () => readMetadataIfAny(vault, path, deciding(call));
   const readTimeoutMs = mayBeWritten ? unknownOutcomeTimeoutMs : timeoutMs;
   return (await retryDuringElection(context, 'read', read, readTimeoutMs))?.currentVersion ?? 0;
 }

@@ -55,6 +55,8 @@ export interface Call {
   readonly actor?: Actor;
   /** Set during a dry run, in which no record may be changed. */
   readonly isDryRun?: true;
+  /** Set if the answers decide what the bot does, so that its reads wait longer. See decision.ts. */
+  readonly isDeciding?: true;
   /** Told how many of the Vault paths have been read, if a user is watching. */
   readonly onRead?: ((done: number, total: number) => void) | undefined;
 }

@@ -1,6 +1,7 @@
 /** Finds the paths that have values, and that nothing is seen to read or write. */
 
 import { type Call, within } from '../../core/async/call.ts';
+import { readTimeoutMs } from '../../core/async/decision.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import type { Clock } from '../../core/clock.ts';
@@ -81,7 +82,10 @@ function noteGap(
   };
 }
 
-/** `maxAgeMs` is how long the last listing is reused, even if it failed. Alerts wait for the one in the background. */
+/**
+ * `maxAgeMs` is how long the last listing is reused, even if it failed. Alerts wait for the one in the background.
+ * A listing that decides a change gets at least the limit for decisions.
+ */
 const occasions = {
   query: { maxAgeMs: 0, timeoutMs: 60_000 },
   change: { maxAgeMs: 0, timeoutMs: 5_000 },
@@ -103,7 +107,7 @@ export async function listMount(
   const found: VaultPath[] = [];
   const gaps = new Set<UnreadGap>();
   listings.set(vault, { found: [], gaps: ['vault'], at });
-  await within(source.call, timeoutMs, 'listing the mount', async (call) => {
+  await within(source.call, readTimeoutMs(source.call, timeoutMs), 'listing the mount', async (call) => {
     for await (const path of walkMount({ vault, call }, (gap) => gaps.add(gap))) found.push(path);
   }).catch(noteGap(source, gaps, 'vault'));
   const listing = { found, gaps: [...gaps], at };

@@ -3,7 +3,8 @@
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import { withDeadline } from '../../core/async/call.ts';
+import { type Call, withDeadline } from '../../core/async/call.ts';
+import { deciding } from '../../core/async/decision.ts';
 import { type CardState, type CommandReply, withVault } from '../../core/cards/card.ts';
 import { errorCard, internalError } from '../../core/cards/error-card.ts';
 import { say, suggest } from '../../core/cards/message.ts';
@@ -238,7 +239,7 @@ async function runCommand(
       actor,
       requestId,
       replyTo,
-      call,
+      call: callFor(command, call),
       addNote: notes.add,
       async confirmStart() {
         // Another bot pod may have taken over the request while the command was still planning.
@@ -287,6 +288,11 @@ async function runCommand(
   } finally {
     deadline.clear();
   }
+}
+
+/** The reads of a command that changes something decide what it does. */
+function callFor(command: Command, call: Call): Call {
+  return isReadOnly(command) ? call : deciding(call);
 }
 
 function requirePermission(options: DispatchOptions, { command, rawArgs, actor }: DispatchRequest): void {

@@ -42,8 +42,8 @@ export async function assertNotFrozen(
   args: unknown,
 ): Promise<void> {
   if (isExempt(command)) return;
-  const { freezes, isCheckStarted = false } = context;
-  const frozen = await (isCheckStarted ? freezes.readRecent() : freezes.read());
+  const { freezes, call, isCheckStarted = false } = context;
+  const frozen = await (isCheckStarted ? freezes.readRecent(call) : freezes.read(call));
   // Work out what the command affects only if some freeze has a limited scope, because that may take a request to
   // Vault.
   const isScoped = frozen.unreadable !== true && frozen.freezes.some(({ scope }) => scope !== everything);

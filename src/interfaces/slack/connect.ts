@@ -2,6 +2,7 @@
 
 import { LRUCache } from 'lru-cache';
 import type { Call } from '../../core/async/call.ts';
+import { decisionTimeoutMs } from '../../core/async/decision.ts';
 import { untilAborted, waitAtMost } from '../../core/async/promises.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Actor } from '../../core/names/names.ts';
@@ -132,7 +133,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
       dispatcher,
       commandNames,
       members: createMemberCheck({
-        call: interactive,
+        call: createSlackCall({ ...client, timeoutMs: decisionTimeoutMs }),
         teamId: () => identity.teamId() ?? options.teamId,
         isGrid: () => identity.isGrid(),
         clock,

@@ -1,7 +1,8 @@
 /** The gate: runs the guards on a change, and decides from rules.ts what their findings mean for it. */
 
 import { readPath } from '../../changes/operations/version/plan.ts';
-import type { VaultPath } from '../../core/names/names.ts';
+import { deciding } from '../../core/async/decision.ts';
+import type { Actor, VaultPath } from '../../core/names/names.ts';
 import type { Effect, Permit } from '../../core/permit.ts';
 import { effectsOf, findingId, type GatedChange, type PlannedWrite } from '../../engine/gate.ts';
 import type { PassedPlan, PassGate } from '../../engine/operation.ts';
@@ -15,8 +16,9 @@ import { limits } from './guards/limits.ts';
 import { lastCopyInPods, lostData } from './guards/lost-data.ts';
 import { missingKey } from './guards/missing-key.ts';
 import { removedKey } from './guards/removed-key.ts';
+import { isAboutToOverwrite, unanswered } from './guards/unanswered.ts';
 import { exceptions, gateGuards, rules } from './rules.ts';
-import { confirmationError, notesOf, placeholderError, stoppedError } from './wording.ts';
+import { confirmationError, notesOf, placeholderError, postponedError, stoppedError } from './wording.ts';
 
 /** The features bring the others. */
 export const trunkGuards: Guards = {
@@ -27,6 +29,7 @@ export const trunkGuards: Guards = {
   missingKey,
   limits,
   leak,
+  unanswered,
 };
 
 /** A path's credential is tested before its write, and revoked after its delivery. */
@@ -40,6 +43,8 @@ export interface GateFinding extends GuardFinding, Pick<GatedChange, 'target'> {
   readonly id: string;
   /** Whether a plan only gets a warning, even in Slack. */
   readonly isWarning: boolean;
+  /** Whether the schedule skips the change, and a person in Slack has to run it again to be asked. */
+  readonly postpones: boolean;
 }
 
 export function bySeriousness(a: GuardFinding, b: GuardFinding): number {
@@ -55,6 +60,7 @@ function hasEffects(change: GatedChange): boolean {
 export async function inspect(context: GuardContext, whole: GatedChange): Promise<readonly GateFinding[]> {
   const { route, ...change } = whole;
   const creations = (await Promise.all(change.writes.map((each) => findCreation(context, each)))).flat();
+  const mayPostpone = isAboutToOverwrite(change) && exceptions[route].unanswered === undefined;
   const found = gateGuards.map(async (name) => {
     const guard = trunkGuards[name] ?? context.guards[name];
     const exception = exceptions[route][name];
@@ -64,6 +70,7 @@ export async function inspect(context: GuardContext, whole: GatedChange): Promis
       id: findingId(each.code, each.subject),
       target: change.target,
       isWarning: exception !== undefined || !hasEffects(whole),
+      postpones: mayPostpone && (each.isUnanswered ?? rules[each.code].nobody === 'postpone'),
     }));
   });
   const findings = (await Promise.all(found)).flat().toSorted(bySeriousness);
@@ -106,13 +113,20 @@ export function losesValue({ code }: GuardFinding): boolean {
   return rules[code].nobody === 'stop';
 }
 
+/** A schedule runs as the Slack user who set it, so any other actor is a script, or a person in a terminal. */
+function assertNotPostponed(actor: Actor, open: readonly GateFinding[], change: GatedChange): void {
+  const found = open.find(({ postpones }) => postpones);
+  if (found !== undefined && actor.surface === 'slack') throw postponedError(found, change);
+}
+
 /** Creates the pass just before an effect, when it is too late to ask. */
 export function createPassGate({
   records,
   gitops,
   guards,
 }: Pick<GuardContext, 'records' | 'gitops' | 'guards'>): PassGate {
-  return async (context, change, { answers, notes = [] }) => {
+  return async (step, change, { answers, notes = [] }) => {
+    const context = { ...step, call: deciding(step.call) };
     // A journal from release 0.6.0 has no answers. It has passed that release's checks, and its notes were confirmed.
     const isOld = answers === undefined;
     if (!hasEffects(change) || (isOld && change.hasWritten))
@@ -133,6 +147,11 @@ export function createPassGate({
       notes.some((note) => note.code === (code === 'encryption-key-lost' ? 'value-lost' : code));
     const stop = findings.find((each) => losesValue(each) && !isAnswered(each));
     if (stop !== undefined) throw stop.error ?? stoppedError(stop, change);
+    assertNotPostponed(
+      context.actor,
+      findings.filter((each) => !isOld && !isAnswered(each)),
+      change,
+    );
     const warnings = notesOf(findings.filter((each) => losesValue(each) || !isAnswered(each)));
     return { permit: permitFor([change], versions), warnings };
   };

@@ -1,6 +1,7 @@
 /** The input and result types of a guard. */
 
 import type { PathMetadata } from '../../changes/checks/change.ts';
+import { isUnanswered } from '../../core/async/decision.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import type { Action, Text } from '../../core/cards/card.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
@@ -48,6 +49,8 @@ export interface GuardFinding {
   readonly instead?: Action | undefined;
   /** Another way to go ahead, which also answers the question for later changes. */
   readonly lasting?: { readonly label: string; save(): Promise<void> } | undefined;
+  /** Set if the guard's read got no answer, and an answer might have stopped the change. */
+  readonly isUnanswered?: boolean;
   /** Replaces the usual error if the finding stops the change. */
   readonly error?: ChatelaineError;
 }
@@ -60,5 +63,7 @@ export type Guards = Readonly<Partial<Record<GateGuard, Guard>>>;
 /** The answer of a guard whose read has failed. */
 export function unchecked(error: unknown, { call }: GuardContext): readonly GuardFinding[] {
   if (!isRecoverable(error, call)) throw error;
-  return [{ code: 'last-copies-unchecked', subject: '', names: [error.problem] }];
+  return [
+    { code: 'last-copies-unchecked', subject: '', names: [error.problem], isUnanswered: isUnanswered(error) },
+  ];
 }

@@ -17,6 +17,7 @@ export const gateGuards = [
   'missingKey',
   'limits',
   'leak',
+  'unanswered',
   'oldData',
 ] as const;
 
@@ -25,8 +26,11 @@ export type GateGuard = (typeof gateGuards)[number];
 interface Rule {
   /** For the CLI and MCP. `confirm` stops without `--confirm`, and so would break a script that a release ran. */
   readonly script: 'warn' | 'confirm';
-  /** For the schedule, and for whatever is only found after the plan was confirmed. Only a lost value may stop them. */
-  readonly nobody: 'warn' | 'stop';
+  /**
+   * For the schedule, and for whatever is only found after the plan was confirmed. Only a lost value may `stop` them.
+   * `postpone` is for a change that can simply be repeated. It spares scripts, and the routes that only get a warning.
+   */
+  readonly nobody: 'warn' | 'stop' | 'postpone';
   /** Set if going ahead means that the doubt was unfounded, so the result needs no warning. */
   readonly isDoubt?: true;
   /** Set if the value may still be in a Secret. Other findings that stop a change refuse a placeholder. */
@@ -45,6 +49,8 @@ export const rules = {
   'restarts-moving-app': { script: 'warn', nobody: 'stop', allowsPlaceholder: true },
   'removed-key': { script: 'warn', nobody: 'stop' },
   'drops-version': { script: 'warn', nobody: 'stop' },
+  'data-unchecked': { script: 'warn', nobody: 'postpone' },
+  'baseline-unanswered': { script: 'warn', nobody: 'postpone' },
   'removed-other-key': { script: 'warn', nobody: 'warn' },
   // The result names the workload anyway, as unverified or failing. The schedule skips the key when it plans.
   'key-not-delivered': { script: 'warn', nobody: 'warn', isDoubt: true },
@@ -59,6 +65,7 @@ export const rules = {
   'young-mount': { script: 'warn', nobody: 'warn', isDoubt: true },
   'mount-age-unknown': { script: 'warn', nobody: 'warn', isDoubt: true },
   'former-path': { script: 'warn', nobody: 'warn', isDoubt: true },
+  'former-paths-unchecked': { script: 'warn', nobody: 'warn' },
   'old-data': { script: 'warn', nobody: 'warn', isDoubt: true },
 } as const satisfies Partial<Record<NoteCode, Rule>>;
 
@@ -80,12 +87,17 @@ const isNewInGit = { skips: 'The keys are new in Git, so no backup has their val
 /** A route gets every guard that it doesn't list here. */
 export const exceptions: Readonly<Record<ChangeRoute, Partial<Record<GateGuard, Exception>>>> = {
   rotate: {},
-  set: { lastCopy: { warns: 'This is how a person puts a lost value back.' } },
+  leak: { unanswered: { warns: 'A leaked value stays usable until it is replaced.' } },
+  set: {
+    lastCopy: { warns: 'This is how a person puts a lost value back.' },
+    unanswered: { warns: 'The entered value would be lost, and may already be in use elsewhere.' },
+  },
   undo: {},
   'automatic-undo': {
     lastCopyInPods: repairsAnOutage,
     movingSecret: repairsAnOutage,
     removedKey: repairsAnOutage,
+    unanswered: repairsAnOutage,
   },
   'first-values': { oldData: { skips: 'Its offer asks first, because the answer changes the plan.' } },
   'new-key': {},

@@ -44,6 +44,12 @@ export function questionAbout({ code, target, names: [secret] }: Found): {
     'keys-unchecked': anyway('Can’t tell whether the workloads can start again'),
     'drops-version': anyway('This makes Vault drop a version that is still needed'),
     'last-copies-unchecked': anyway('Can’t tell whether this destroys the only copy of a value'),
+    'data-unchecked': anyway('Can’t tell whether Vault has lost data'),
+    'baseline-unanswered': anyway('Can’t tell whether the workloads are healthy now'),
+    'former-paths-unchecked': {
+      title: `Can’t tell whether ${target} was moved. Is it new?`,
+      label: 'Yes, it is new',
+    },
     'leaked-before': { title: `Do you have a new value for ${target}?`, label: 'Yes, it is new' },
     'former-path': { title: `Was ${target} moved, or is its path mistyped?`, label: 'No, it is new' },
     'running-keys-stored': {
@@ -99,6 +105,7 @@ export function confirmationError(found: Found): ChatelaineError {
 /** The command that plans a route's change again, and then asks. */
 const commands = {
   rotate: 'secret rotate',
+  leak: 'secret rotate',
   set: 'secret set',
   undo: 'secret undo',
   'automatic-undo': 'secret undo',
@@ -119,6 +126,17 @@ export function stoppedError(found: Found, { writes, hasWritten, route }: GatedC
     problem: problemOf(found),
     state: writes.length > 0 && !hasWritten ? 'Nothing was written.' : 'Chatelaine stopped before that.',
     next: say`Check it with ${suggest('secret status', { target })}. To decide, run ${suggest(commands[hasWritten ? 'sync' : route], { target })}.`,
+    guide: 'gate.md',
+  });
+}
+
+export function postponedError({ code, names, target }: Found, { route }: GatedChange): ChatelaineError {
+  return new ChatelaineError({
+    code: 'not-rotatable',
+    activity: `changing ${target}`,
+    problem: `a check got no answer. ${describeRequestNote(code, names)} Nobody has accepted that risk`,
+    state: 'Nothing was written.',
+    next: say`Run ${suggest(commands[route], { target })} to try again. If the check still gets no answer, you can choose to continue.`,
     guide: 'gate.md',
   });
 }

@@ -1,31 +1,26 @@
 /** Stops work that nobody has confirmed for a Vault that may have lost data, in any process. */
 
-import { type Call, within } from '../../core/async/call.ts';
-import { fallBackTo } from '../../core/async/interruption.ts';
+import type { Call } from '../../core/async/call.ts';
+import { deciding } from '../../core/async/decision.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { otherVaultName, shownVaultName } from '../../core/ports/fleet.ts';
 import { findingId } from '../../engine/gate.ts';
-import type { CreateDataCheck, View } from '../../engine/operation.ts';
-import { mountViews } from '../../engine/views.ts';
+import type { CreateDataCheck } from '../../engine/operation.ts';
 import { confirmDataCommand } from './cards.ts';
-import { type DataMount, DataObserver, type DataSources } from './observe.ts';
 import { lossId, readConfirmation } from './open-losses.ts';
-import { type DataState, dataRecord, findOpenLoss, stateOfRecord } from './record.ts';
-
-type HoldOptions = Pick<DataSources, 'records' | 'clock'>;
+import { type ProbeOptions, probe } from './probe.ts';
+import { dataRecord, findOpenLoss, stateOfRecord } from './record.ts';
 
 /** How long a read of the stored incident, and an answer from Vault, are relied on. */
 const trustMs = { record: 1_000, probe: 30_000 };
-
-const probeTimeoutMs = 8_000;
 
 /**
  * Work that has waited or was resumed can reach a restored Vault before the monitor does, so it asks Vault too. Only
  * an operation whose requester was warned about this incident passes.
  */
-export function createDataChecks(options: HoldOptions): CreateDataCheck {
+export function createDataChecks(options: ProbeOptions): CreateDataCheck {
   const { records, clock } = options;
   return (view, journal) => {
     const instance = otherVaultName(view.fleet, view.view);
@@ -54,7 +49,7 @@ export function createDataChecks(options: HoldOptions): CreateDataCheck {
 
     return async (call) => {
       if (!isHeld && clock.monotonic() >= readAt) {
-        if (await mustHold(call)) isHeld = true;
+        if (await mustHold(deciding(call))) isHeld = true;
         readAt = clock.monotonic() + trustMs.record;
       }
       if (isHeld) throw dataLostError(shownVaultName(view.fleet, view.view.vault));
@@ -67,27 +62,6 @@ function checkedByRequestAt(clock: Clock, journal: Parameters<CreateDataCheck>[1
   if (journal?.takenOver !== 0 || journal.notes?.some(({ code }) => code === 'last-copies-unchecked'))
     return Number.NEGATIVE_INFINITY;
   return clock.monotonic() - (clock.now() - Date.parse(journal.startedAt));
-}
-
-interface UncachedMount extends DataMount {
-  readonly vault: View['vault'];
-  readonly cachedPaths: () => Promise<readonly never[]>;
-}
-
-/** The mounts of a view's Vault, without the metadata cache. */
-export function dataMountsOf({ fleet, view }: View): readonly UncachedMount[] {
-  return mountViews(fleet)
-    .filter((each) => each.view.vault === view.vault)
-    .map(({ vault, cluster, secretSync }) => ({ vault, cluster, secretSync, cachedPaths: async () => [] }));
-}
-
-/** Returns undefined during an outage, which the work reports itself. */
-function probe(options: HoldOptions, view: View, state: DataState, call: Call): Promise<boolean | undefined> {
-  const instance = otherVaultName(view.fleet, view.view);
-  const observer = new DataObserver({ ...options, instance, mounts: dataMountsOf(view) });
-  return within(call, probeTimeoutMs, 'comparing Vault’s data', async (limited) =>
-    observer.probe(await view.vault.replicas(limited), state, limited),
-  ).then((seen) => seen && seen.code !== 'intact', fallBackTo(undefined, call));
 }
 
 export function dataLostError(vault: string | undefined): ChatelaineError {

@@ -133,6 +133,8 @@ export class DataObserver {
   probe(replicas: readonly Replica[], state: DataState, call: Call): Promise<DataObservation | undefined> {
     this.noteNodes({ replicas, evidence: 'unknown' });
     [this.#clearedDoubts, this.#secrets] = [this.#doubts, this.#currentSecrets()];
+    // A slow node looks unreachable, but may still answer the comparison.
+    this.#isRequested = replicas.some(({ state }) => state === 'unreachable');
     return this.observe(call, state);
   }
 

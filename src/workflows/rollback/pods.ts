@@ -10,6 +10,8 @@ import {
 import { workloadNameOf } from '../../changes/delivery/steps/prepare.ts';
 import { findPodProblem } from '../../changes/verdict/pod-health.ts';
 import { valueReadAt } from '../../changes/verdict/pod-values.ts';
+import type { Call } from '../../core/async/call.ts';
+import { decisionCall } from '../../core/async/decision.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import type { Pod } from '../../core/ports/pods.ts';
@@ -18,7 +20,8 @@ import type { StepContext } from '../../engine/operation.ts';
 import { isBrokenByChange } from './conditions.ts';
 import { type RollbackItem, restoredVersionOf } from './state.ts';
 
-const listTimeoutMs = 5_000;
+/** For the times that the result shows. */
+const viewTimeoutMs = 5_000;
 
 const maxConcurrentLists = 8;
 
@@ -26,9 +29,10 @@ const maxConcurrentLists = 8;
 async function listPods(
   context: RecheckContext,
   consumer: ConsumerProgress,
+  call: Call = context.within(viewTimeoutMs),
 ): Promise<readonly Pod[] | undefined> {
   return attempt(context.call, async () => {
-    const pods = await context.workloads.pods(workloadNameOf(consumer), context.within(listTimeoutMs));
+    const pods = await context.workloads.pods(workloadNameOf(consumer), call);
     return pods.filter(({ phase }) => phase !== 'evicted');
   }).recover(() => undefined);
 }
@@ -61,7 +65,7 @@ async function spare(
   const { before, state } = earlier;
   const wasRestarted = state !== 'skipped' && state !== 'waiting';
   if (before === undefined || (wasRestarted && consumer.by !== 'reloader')) return consumer;
-  const pods = await listPods(context, consumer);
+  const pods = await listPods(context, consumer, decisionCall(context));
   if (pods === undefined) return consumer;
   const touched = pods.filter((pod) => (valueReadAt(pod) ?? Number.POSITIVE_INFINITY) > before.lastStartAt);
   if (!wasRestarted) return touched.length === 0 ? untouched(consumer) : consumer;

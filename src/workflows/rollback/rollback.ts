@@ -27,6 +27,7 @@ import { recordVerified } from '../../changes/write/record.ts';
 import { recordVerifiedVersion } from '../../changes/write/record-version.ts';
 import { changeOfVersion, touchedByVersion } from '../../changes/write/state.ts';
 import { vaultLock } from '../../changes/write/vault-lock.ts';
+import { deciding } from '../../core/async/decision.ts';
 import { isRecoverableOrFrozen } from '../../core/async/interruption.ts';
 import { poll } from '../../core/async/poll.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
@@ -206,7 +207,7 @@ async function plan(
   const { clock, call, actor, state: item } = context;
   if ((context.worker ?? ownLogin) === undefined) return context.update({ obstacle: 'no-worker' });
   if (context.takenOver > 0) await waitForClusters(context);
-  const planning = { ...context, settings, secrets: secretsIn(context, actor) };
+  const planning = { ...context, call: deciding(call), settings, secrets: secretsIn(context, actor) };
   const [planned, failedAt] = await Promise.all([
     retryWhileUnavailable(clock, call, () => planRollback(planning, item), {
       timeoutMs: unavailableTimeoutMs,
@@ -222,7 +223,7 @@ async function plan(
 /** The old value may have been reported as leaked since another pod planned its restore. */
 async function checkAgain(context: StepContext<RollbackItem>): Promise<void> {
   const { vault, clock, call, state: item } = context;
-  const metadata = await retryWhileUnavailable(clock, call, () => vault.metadata(item.path, call), {
+  const metadata = await retryWhileUnavailable(clock, call, () => vault.metadata(item.path, deciding(call)), {
     timeoutMs: unavailableTimeoutMs,
   });
   context.update({ obstacle: findObstacleInVault(metadata, item, restoredVersionOf(item), clock.now()) });

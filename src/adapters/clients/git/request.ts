@@ -141,6 +141,7 @@ export class HostClient {
       clock: this.clock,
       activity: info.activity,
       timeoutMs: this.#options.deadlineMs ?? defaultTimeoutMs,
+      isDeciding: !info.writes && call.isDeciding,
       isRepeatable: !info.writes,
       toFault: (error: NoResponse) => noResponseError(info, error),
     };

@@ -48,9 +48,9 @@ export function withSharedLists(api: KubernetesApi, clock: Clock): KubernetesApi
     async get(where, activity, call, query) {
       if (where.name !== undefined || call.signal.aborted) return api.get(where, activity, call, query);
       // Send the shared request without this caller's abort signal, so that one caller's deadline doesn't fail the
-      // others. The request still has its own timeout.
+      // others. The request still has its own timeout, which is longer for a decision.
       const shared: Call = { ...call, signal: new AbortController().signal };
-      const key = JSON.stringify([pathOf(where), query]);
+      const key = JSON.stringify([pathOf(where), query, call.isDeciding]);
       return untilAborted(
         join(key, () => api.get(where, activity, shared, query)),
         call.signal,

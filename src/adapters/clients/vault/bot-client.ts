@@ -23,7 +23,8 @@ export function createBotClient(connection: VaultConnection, session: Session, l
   ): Promise<HttpResponse> {
     const started = connection.clock.monotonic();
     const headers = { ...request.headers, ...actorHeaders(call), 'x-vault-token': token };
-    const response = await sendRequest(connection, info, { ...request, headers }, call.signal);
+    const { signal, isDeciding } = call;
+    const response = await sendRequest(connection, info, { ...request, headers, isDeciding }, signal);
     const ms = Math.round(connection.clock.monotonic() - started);
     const { method } = request;
     log.debug(

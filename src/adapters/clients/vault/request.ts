@@ -17,6 +17,8 @@ export interface ApiRequest {
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly json?: Readonly<Record<string, unknown>>;
+  /** As in `Call`. */
+  readonly isDeciding?: true | undefined;
 }
 
 /** The options that node-vault passes to its transport. */
@@ -95,6 +97,8 @@ export function sendRequest(
     random,
     activity: info.activity,
     timeoutMs,
+    isDeciding: request.method === 'GET' && request.isDeciding,
+    onSilence: () => transport.reconnect(),
     isRepeatable: request.method === 'GET' || info.isRepeatable === true,
     isTransient,
     toFault(error: NoResponse): ChatelaineError {

@@ -3,6 +3,7 @@
  * reached them. Such a cluster is missing from every list of ExternalSecrets and workloads.
  */
 
+import { decisionTimeoutMs } from '../../../core/async/decision.ts';
 import { waitUntil } from '../../../core/async/poll.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { locate } from '../../../core/names/locate.ts';
@@ -31,8 +32,6 @@ export function unloadedHolder({ name, problem }: UnloadedCluster): OtherHolder 
   return unverifiableHolder(unreachableCluster(name, problem));
 }
 
-const loadTimeoutMs = 20_000;
-
 /**
  * Waits a limited time until the clusters are loaded, and returns the first one that still isn't. By default, it
  * waits for all clusters that use the mount.
@@ -44,7 +43,7 @@ export async function waitForClusters(
   const { cluster } = context;
   const findUnloaded = (): UnloadedCluster | undefined =>
     unloadedClusters(cluster).find(({ name }) => isInvolved(name));
-  await waitUntil(context, { intervalMs: 100, timeoutMs: loadTimeoutMs }, () => {
+  await waitUntil(context, { intervalMs: 100, timeoutMs: decisionTimeoutMs }, () => {
     const { ready, unloaded } = cluster.health();
     return unloaded === undefined ? ready : findUnloaded() === undefined;
   });

@@ -1,13 +1,12 @@
 /** Finds the workloads that may share a PodDisruptionBudget. */
 
-import { type Call, within } from '../../../core/async/call.ts';
+import type { Call } from '../../../core/async/call.ts';
+import { readToDecide } from '../../../core/async/decision.ts';
 import { fallBackTo } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { runsPods, type Workloads } from '../../../core/ports/workloads.ts';
 import { type ConsumerProgress, formatWorkload } from '../state.ts';
 import { workloadNameOf } from '../steps/prepare.ts';
-
-const listTimeoutMs = 5_000;
 
 const maxConcurrentLists = 16;
 
@@ -31,7 +30,7 @@ export async function findBudgets(
   const workloads = consumers.filter((each) => runsPods(each.kind));
   const found = await mapConcurrently(workloads, maxConcurrentLists, async (each) => {
     const { namespace } = each;
-    const names = await within(context.call, listTimeoutMs, 'listing PodDisruptionBudgets', (call) =>
+    const names = await readToDecide(context.call, 'listing PodDisruptionBudgets', (call) =>
       context.workloads.budgetsOf(workloadNameOf(each), call),
     ).catch(fallBackTo(undefined, context.call));
     return [

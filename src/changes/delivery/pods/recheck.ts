@@ -1,5 +1,7 @@
 /** Checks the pods of a finished delivery again. */
 
+import type { Call } from '../../../core/async/call.ts';
+import { decisionCall } from '../../../core/async/decision.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
@@ -14,8 +16,6 @@ import { failureReason, ownPods, withDoubt } from './blame.ts';
 import { isNewPod, oldPodReason, podsWithOldValue, withReason } from './evidence.ts';
 
 export type RecheckContext = Pick<StepContext<never>, 'workloads' | 'clock' | 'call' | 'within'>;
-
-const listTimeoutMs = 10_000;
 
 const maxConcurrentLists = 8;
 
@@ -104,9 +104,10 @@ export async function inspectPods<Result>(
   context: RecheckContext,
   consumer: ConsumerProgress,
   findReason: (pods: readonly Pod[]) => Result,
+  call: Call = decisionCall(context),
 ): Promise<Result | Extract<Reason, { code: 'pods-unreadable' }>> {
   try {
-    return findReason(await context.workloads.pods(workloadNameOf(consumer), context.within(listTimeoutMs)));
+    return findReason(await context.workloads.pods(workloadNameOf(consumer), call));
   } catch (error) {
     context.call.signal.throwIfAborted();
     if (!isRecoverable(error, context.call)) throw error;

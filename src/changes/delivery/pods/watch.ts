@@ -21,6 +21,9 @@ import { inspectPods, type RecheckContext, recheckRules, verifiedPods } from './
 
 type PodWatchContext = RecheckContext & Pick<WatchContext<unknown>, 'onGap'>;
 
+/** The watch lists the pods again in its next round. */
+const listTimeoutMs = 10_000;
+
 const maxConcurrentLists = 8;
 
 /** How long the pods of a failing workload must work before it counts as recovered. */
@@ -54,7 +57,8 @@ export function watchPods(
     const checked = await mapConcurrently(consumers, maxConcurrentLists, async (each) => {
       if (!isWatched(each)) return each;
       const check = isFailure(each.reason) ? checkFailing : checkWorking;
-      const result = await inspectPods(context, each, (pods) => check(context, each, pods));
+      const call = context.within(listTimeoutMs);
+      const result = await inspectPods(context, each, (pods) => check(context, each, pods), call);
       if (!('code' in result)) return result;
       context.onGap?.('unreadable');
       return each;

@@ -1,5 +1,6 @@
 /** Waits until database operators have set a new password. */
 
+import { decisionCall } from '../../../core/async/decision.ts';
 import { settleAll } from '../../../core/async/promises.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import type { PasswordOutcome } from '../../../core/ports/databases.ts';
@@ -12,9 +13,6 @@ type PasswordProgress = Pick<DatabaseUserProgress, 'state' | 'reason' | 'why'>;
 
 export const noSecretSeen = 'none';
 
-/** How long an unreachable API server may delay the write. */
-const baselineTimeoutMs = 20_000;
-
 /**
  * Returns the database users, each with the version of the password's Secret that its operator has seen so far. This
  * must succeed before the write to Vault, because the bot later compares against that version to tell when the
@@ -24,7 +22,7 @@ export async function recordDatabaseBaselines(
   context: StepContext<DatabasesState>,
   scope: 'all' | 'missing' = 'missing',
 ): Promise<DatabaseUserProgress[]> {
-  const call = context.within(baselineTimeoutMs);
+  const call = decisionCall(context);
   return Promise.all(
     context.state.databaseUsers.map(async (each) => {
       if (scope === 'missing' && each.before !== undefined) return each;

@@ -1,5 +1,6 @@
 /** The operation that delivers a version that a person writes with the Vault CLI. */
 
+import { decisionCall } from '../../../core/async/decision.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { renderShellCommand } from '../../../core/cards/shell-command.ts';
@@ -150,6 +151,6 @@ async function renewDatabaseBaselines(
   const { path, restores } = context.state;
   const users = await recordDatabaseBaselines(context, 'all');
   if (restores === undefined || users.length === 0) return users;
-  const metadata = await context.vault.metadata(path, context.within(10_000));
+  const metadata = await context.vault.metadata(path, decisionCall(context));
   return withRestoredBaselines(context, users, { path, metadata }, restores);
 }

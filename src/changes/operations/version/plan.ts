@@ -234,13 +234,15 @@ function noteUnsupportedPaths({ addNote, vault }: PlanContext, { secret, keys }:
 /** Not for a restore, which names every key, whether or not it changes. */
 function planForKeys(
   context: PlanContext,
-  { path, finishesLeak }: VersionRequest,
+  { path, finishesLeak, isLeak }: VersionRequest,
   { metadata, keys, created }: Pick<VersionPlan, 'metadata' | 'keys'> & { readonly created: KeyName[] },
-): Pick<VersionState, 'confirms' | 'created' | 'createsNoKey' | 'leakedVersions'> {
+): Pick<VersionState, 'confirms' | 'created' | 'createsNoKey' | 'leakedVersions' | 'replacesLeak'> {
   const states = keyStatesOf(setupOf(context, path), metadata);
   const confirms = unconfirmedKeys(states).filter((key) => keys.includes(key));
-  const hasLeaked = states.some(({ key, leaks }) => created.includes(key) && leaks.length > 0);
+  const leaked = states.filter(({ key, leaks }) => keys.includes(key) && leaks.length > 0);
+  const hasLeaked = leaked.some(({ key }) => created.includes(key));
   return {
+    ...((isLeak === true || leaked.length > 0) && { replacesLeak: true }),
     ...(confirms.length > 0 && { confirms }),
     ...((hasLeaked || loginChecksAt(context, path, created).length > 0) && { created }),
     ...(created.length === 0 && { createsNoKey: true }),

@@ -6,7 +6,7 @@ import type { ReplyTarget } from '../../../core/ports/surface.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import type { Fleet } from '../../../engine/operation.ts';
 import { mountViews } from '../../../engine/views.ts';
-import { dataMountsOf } from '../../../workflows/lost-data/hold.ts';
+import { dataMountsOf } from '../../../workflows/lost-data/probe.ts';
 import type { Watcher } from '../../tasks.ts';
 import { linkRecord } from '../link/incidents.ts';
 import type { SharedMonitorOptions } from '../monitor-options.ts';

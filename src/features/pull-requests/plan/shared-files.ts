@@ -1,6 +1,7 @@
 /** Finds the other clusters that apply a proposal's file, because a merge changes them too. */
 
-import { type Call, within } from '../../../core/async/call.ts';
+import type { Call } from '../../../core/async/call.ts';
+import { readToDecide } from '../../../core/async/decision.ts';
 import { fallBackTo } from '../../../core/async/interruption.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { type ClusterName, CommitId } from '../../../core/names/names.ts';
@@ -38,9 +39,6 @@ interface FileAtCommit {
   /** Changes that the commit doesn't contain yet. */
   readonly files?: ManifestChange['files'];
 }
-
-/** The timeout for querying one cluster. A slow cluster must not delay a pull request that is meant for another. */
-const clusterTimeoutMs = 15_000;
 
 interface AskedCluster extends OtherCluster {
   /** The other clusters to which this cluster's Argo CD deploys. */
@@ -86,7 +84,7 @@ function orUnknown<Answer>(
   cluster: ClusterName,
   ask: (call: Call) => Promise<Answer>,
 ): Promise<Answer | 'unknown'> {
-  return within(call, clusterTimeoutMs, `asking cluster ${cluster}`, ask).catch(fallBackTo('unknown', call));
+  return readToDecide(call, `asking cluster ${cluster}`, ask).catch(fallBackTo('unknown', call));
 }
 
 /** Finds the clusters that get the file, or may get it, from their own deployer or from an Argo CD in another cluster. */

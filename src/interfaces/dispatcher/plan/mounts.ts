@@ -99,7 +99,7 @@ export async function saveAnswers(
   questions: readonly MountQuestion[],
   rereads: boolean,
 ): Promise<void> {
-  const frozen = await context.freezes.readRecent();
+  const frozen = await context.freezes.readRecent(context.call);
   for (const { view, path, workload } of questions) {
     const { namespace } = workload;
     const inView = context.inView(view);

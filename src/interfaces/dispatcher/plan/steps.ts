@@ -20,7 +20,7 @@ export function stepsOfWork(context: CommandContext, work: PlannedWork): Promise
       planPart,
     });
   const planPart: PlanStepsContext['planPart'] = async (part) => {
-    freezes ??= context.freezes.readRecent();
+    freezes ??= context.freezes.readRecent(context.call);
     return { frozen: frozenStep(context, await freezes, part), steps: await stepsOf(part) };
   };
   return stepsOf(work);
@@ -30,7 +30,7 @@ export function stepsOfWork(context: CommandContext, work: PlannedWork): Promise
 export async function assertWorkNotFrozen(context: CommandContext, work: PlannedWork): Promise<void> {
   // A freeze only stops a part when its turn comes, and the plan shows that.
   if (work.parts !== undefined) return;
-  const error = predictFreeze(context, await context.freezes.readRecent(), work);
+  const error = predictFreeze(context, await context.freezes.readRecent(context.call), work);
   if (error !== undefined) throw error;
 }
 

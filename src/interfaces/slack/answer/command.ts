@@ -1,5 +1,7 @@
 /** Answers a command that a user typed, or that a button contains. */
 
+import { waitAtMost } from '../../../core/async/promises.ts';
+import type { Actor } from '../../../core/names/names.ts';
 import { pastedKeyRefusal } from '../../../core/pasted-keys.ts';
 import type { ParseResult } from '../../dispatcher/dispatcher-interface.ts';
 import { asButtonRequest } from '../../dispatcher/plan/flags.ts';
@@ -50,7 +52,7 @@ export async function answerLine(
     // split may contain one too.
     const refusal = pastedKeyRefusal(line);
     if (refusal !== undefined) return replyPrivately(context, interaction, refusal);
-    const actor = await context.members.check(interaction.claimedUser);
+    const actor = await checkMember(context, interaction);
     const split = splitMarkup(line, interaction.isButton ? maxUnpackedBytes : undefined);
     if ('refusal' in split) throw split.refusal;
     const isQuoted = (index: number): boolean => split.quoted.has(index - leadingWords.length);
@@ -65,6 +67,17 @@ export async function answerLine(
     else
       await runCommand(context, interaction, interaction.isButton ? asButtonRequest(parsed) : parsed, actor);
   });
+}
+
+/** Leaves time to save the request before it has to be acknowledged. */
+const slowCheckMs = 1_200;
+
+/** Acknowledges the request if the check is slow, because it would otherwise be refused. Nothing runs before the answer. */
+async function checkMember({ members, clock }: SlackContext, interaction: Interaction): Promise<Actor> {
+  const checking = members.check(interaction.claimedUser);
+  if ((await waitAtMost(clock, slowCheckMs, checking)) === undefined)
+    await interaction.acknowledger.acknowledge();
+  return checking;
 }
 
 function askForArguments(

@@ -5,6 +5,7 @@ import type { DeliveringOperation } from '../../../changes/delivery/deliveries.t
 import { planContextOf } from '../../../changes/delivery/plan/context.ts';
 import { findBudgets } from '../../../changes/delivery/pods/budgets.ts';
 import { isUnfinished } from '../../../changes/delivery/state.ts';
+import { deciding } from '../../../core/async/decision.ts';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { type DailyHours, isWithin } from '../../../core/time.ts';
@@ -145,7 +146,7 @@ function assertWindowOpen(schedule: Schedule | undefined, now: number): void {
 async function planWave(context: StepContext<BatchState>, size: number): Promise<void> {
   await requireLoadedClusters(context);
   const batch = context.state;
-  const planning = planContextOf(context, batch.settings);
+  const planning = planContextOf({ ...context, call: deciding(context.call) }, batch.settings);
   const rotations = [...batch.rotations];
   const candidates = [...candidatesForWave(batch, size)];
   const wave: RunningRotation[] = [];

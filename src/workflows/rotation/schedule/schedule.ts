@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { planContextOf } from '../../../changes/delivery/plan/context.ts';
 import type { Call } from '../../../core/async/call.ts';
+import { deciding } from '../../../core/async/decision.ts';
 import { transientCodes } from '../../../core/errors.ts';
 import { KeyName, VaultPath } from '../../../core/names/names.ts';
 import { isFullyVisible } from '../../../core/ports/cluster.ts';
@@ -82,7 +83,8 @@ export function runScheduledRotations(
     everyMs: options.checkIntervalMs ?? defaultCheckIntervalMs,
     timeoutMs: 24 * 60 * 60_000,
     isLeader,
-    async work(call) {
+    async work(task) {
+      const call = deciding(task);
       const tonight = night();
       if (tonight === undefined) return;
       // Claim the night for every mount before rotating anything. Otherwise, after a failure, the loop's next run

@@ -68,7 +68,7 @@ async function findStop(context: SelectionContext, { plan }: Forecast): Promise<
   const findings = await inspect(context, changeOf(plan.kind.operation, plan.state)).catch((error: unknown) =>
     unchecked(error, context),
   );
-  return findings.find(losesValue)?.code;
+  return findings.find((each) => losesValue(each) || ('postpones' in each && each.postpones))?.code;
 }
 
 /** An outage stops the batch, so the refusals come before it. */
@@ -117,7 +117,7 @@ function candidateOf({ item, error }: Forecast, due: readonly OverdueRotation[])
 /** Without a plan, this only finds a freeze of everything, which stops the batch before it can report a refusal. */
 async function isFrozen(context: SelectionContext, plan: PlannedRotation | undefined): Promise<boolean> {
   const freeze = findBlockingFreeze(
-    await context.freezes.readRecent(),
+    await context.freezes.readRecent(context.call),
     () => touchedInClusters(plan ? touchedByChild(plan.kind.operation, plan.state) : [], context),
     context.fleet.clusters,
   );

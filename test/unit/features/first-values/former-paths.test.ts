@@ -130,6 +130,25 @@ test('a path with other keys isn’t suggested, and a failed list is mentioned',
   expect(text).toContain('couldn’t check every other path');
 });
 
+test('if the search gets no answer, Slack asks before it generates a value, and a script is warned', async () => {
+  const { ask, cluster, harness, vault } = await openMoved({ keys: ['other'] });
+  cluster.run(workload(app, { ready: 0 }));
+  cluster.containers.set(app, { runningSince: undefined, startError: 'config-error' });
+  // An old value rules out a rebuilt Vault, which would be the first question.
+  vault.store.write('archive', { data: { key: 'value' }, cas: 0, who: 'setup', at: 1 });
+  const list = vault.list.bind(vault);
+  vault.list = async (folder) =>
+    folder === '' ? [...(await list()), 'slow/'] : Promise.reject(fault('vault-unreachable'));
+  const { command } = (await ask(`secret new ${app}`)).actions[0];
+  expect((await inSlack(harness, command.line)).title).toBe(
+    `Can’t tell whether ${app} was moved. Is it new?`,
+  );
+  expect(vault.writes).not.toContain(`create ${app}`);
+  const start = vi.spyOn(harness.operations, 'start').mockResolvedValue({ state: 'info', title: 'Started' });
+  await ask(command, shell);
+  expect(start.mock.lastCall[0].notes).toContainEqual({ code: 'former-paths-unchecked', names: [] });
+});
+
 test.each(['no-paths', 'other-paths'])('a grant with %s neither shows nor copies the path', async (id) => {
   const { ask } = await openMoved();
   expect(JSON.stringify(await ask(`secret new ${app}`, person(id)))).not.toContain(old);

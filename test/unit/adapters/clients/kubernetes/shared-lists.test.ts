@@ -16,7 +16,7 @@ function setUp() {
   const list = (namespace = 'media', signal = new AbortController().signal) =>
     api.get({ kind: 'Pod', namespace }, 'listing pods', { signal, requestId: 'r' });
   const sent = (count: number) => until(`${count} requests`, () => requests.length === count);
-  return { requests, clock, list, sent };
+  return { api, requests, clock, list, sent };
 }
 
 test('callers that arrive during a request share the next one', async () => {
@@ -32,6 +32,14 @@ test('lists of different namespaces are not shared', () => {
   const { requests, list } = setUp();
   void list('media');
   void list('home');
+  expect(requests).toHaveLength(2);
+});
+
+test('a decision doesn’t share the request of a view, which has a shorter timeout', () => {
+  const { api, requests, list } = setUp();
+  void list();
+  const call = { signal: new AbortController().signal, requestId: 'r', isDeciding: true } as const;
+  void api.get({ kind: 'Pod', namespace: 'media' }, 'listing pods', call);
   expect(requests).toHaveLength(2);
 });
 

@@ -127,6 +127,6 @@ describe.each([
     await expect(resume(Number.POSITIVE_INFINITY)).rejects.toThrow(
       'has no current data from cluster staging',
     );
-    expect(await resume(Number.POSITIVE_INFINITY, { progress: written })).toBe(20_000);
+    expect(await resume(Number.POSITIVE_INFINITY, { progress: written })).toBe(30_000);
   });
 });

@@ -29,7 +29,7 @@ test.each([
     state,
     vault: { metadata: async () => ({ currentVersion: 2 }) },
     clock: systemClock,
-    within: () => undefined,
+    within: () => ({}),
     call: { signal: new AbortController().signal },
     update: (each) => updates.push(each),
   };

@@ -1,0 +1,145 @@
+/** Who is asked, skipped or only warned if a read that a safeguard needs gets no answer. */
+
+import { describe, expect, test } from 'vitest';
+import { createDataChecks } from '../../../../src/workflows/lost-data/hold.ts';
+import { dataRecord } from '../../../../src/workflows/lost-data/record.ts';
+import { newestVersions } from '../../../../src/workflows/lost-data/versions.ts';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
+import { fault } from '../../../support/fake-vault.ts';
+import { clock, mediaPerson, shell } from '../../../support/harness.ts';
+import { inSlack } from '../../../support/in-slack.ts';
+import { failListsOf } from '../../../support/records.ts';
+import { waitFor } from '../../../support/until.ts';
+import { call } from '../../features/first-values/new-app.ts';
+import { app, flatText, openWorld, routes, type World } from './world.ts';
+
+const versionOf = ({ vault }: World): number => vault.store.entry(app)?.current ?? 0;
+
+/** The lists of pods fail until Vault has a new version. */
+function failPodLists(world: World, code: Parameters<typeof fault>[0] = 'kubernetes-unreachable'): void {
+  const [pods, before] = [world.cluster.pods.bind(world.cluster), versionOf(world)];
+  world.cluster.pods = (...args) => (versionOf(world) > before ? pods(...args) : Promise.reject(fault(code)));
+}
+
+/** Another change probes for lost data in vain, and so does every later probe. */
+async function failProbes({ vault, records, view }: World): Promise<void> {
+  const metadata = await vault.metadata('archive');
+  const versions = newestVersions([], [{ mount: 'kv', path: 'archive', metadata }]);
+  await records.of(dataRecord).save(undefined, { ...dataRecord.empty, versions }, call);
+  const read = vault.metadata.bind(vault);
+  vault.metadata = (path, ...rest) =>
+    path === 'archive' ? Promise.reject(fault('vault-unreachable')) : read(path, ...rest);
+  await createDataChecks({ records, clock })(view, undefined)(call);
+}
+
+type Arrange = (world: World) => Promise<void> | void;
+
+/** Runs `arrange` between the plan and the start of the operation. */
+function arrangeAfterPlan(world: World, arrange: Arrange): void {
+  const start = world.operations.start.bind(world.operations);
+  world.operations.start = async (request) => {
+    await arrange(world);
+    return start(request);
+  };
+}
+
+describe.each<[string, Arrange, string]>([
+  ['the list of pods', failPodLists, 'didn’t report the state of Deployment media/plex'],
+  ['the probe for lost data', failProbes, 'couldn’t confirm that Vault still has its newest data'],
+])('if %s gets no answer', (_what, arrange, warning) => {
+  async function open(name: string): Promise<World> {
+    const world = await openWorld(routes[name]);
+    await arrange(world);
+    return world;
+  }
+
+  test('Slack asks, and rotates once that is confirmed', async () => {
+    const world = await open('rotate');
+    const question = await inSlack(world.harness, await world.line());
+    expect(flatText(question)).toContain(warning);
+    expect(versionOf(world)).toBe(7);
+    await world.press(question);
+    expect(versionOf(world)).toBe(8);
+  });
+
+  test('a rotation from Slack that was already planned writes nothing', async () => {
+    const world = await openWorld(routes['rotate']);
+    arrangeAfterPlan(world, arrange);
+    await inSlack(world.harness, await world.line());
+    expect(world.lastText()).toContain(warning);
+    expect(world.lastText()).toContain('Nothing was written');
+    expect(versionOf(world)).toBe(7);
+  });
+
+  test('the schedule skips the key, and says why', async () => {
+    const world = await open('schedule');
+    await world.night();
+    expect(world.lastText()).toContain(warning);
+    expect(versionOf(world)).toBe(7);
+  });
+
+  test('a script is warned', async () => {
+    const world = await open('rotate');
+    expect(flatText(await world.ask(await world.line(), shell))).toContain(warning);
+    expect(versionOf(world)).toBe(8);
+  });
+
+  test('an entered value is written, with a warning', async () => {
+    const world = await openWorld(routes['set by page']);
+    const link = await inSlack(world.harness, await world.line());
+    await arrange(world);
+    await world.submit(link);
+    await waitFor(
+      () => world.messages.at(-1)?.at(-1)?.state !== 'working' && versionOf(world) > 7,
+      'the result',
+    );
+    expect(world.lastText()).toContain(warning);
+  });
+
+  test('a leaked value is replaced, with a warning', async () => {
+    const world = await openWorld(routes['leaked']);
+    const plan = await inSlack(world.harness, await world.line());
+    await arrange(world);
+    await world.press(plan);
+    expect(world.lastText()).toContain(warning);
+    expect(versionOf(world)).toBe(8);
+  });
+});
+
+test('a denied list of pods is no reason to ask, because waiting wouldn’t help', async () => {
+  const world = await openWorld(routes['rotate']);
+  failPodLists(world, 'kubernetes-denied');
+  await inSlack(world.harness, await world.line());
+  expect(versionOf(world)).toBe(8);
+});
+
+test.each([
+  ['stops a rotation', 'rotate', 'kubernetes-unreachable', 0],
+  ['doesn’t stop it if it is denied', 'rotate', 'kubernetes-denied', 1],
+  ['doesn’t stop a sync, which overwrites nothing', 'sync', 'kubernetes-unreachable', 1],
+] as const)('a list of incidents that fails after the plan %s', async (_what, route, code, restarts) => {
+  const world = await openWorld(routes[route]);
+  arrangeAfterPlan(world, ({ leases }) => failListsOf(leases, dataRecord, code));
+  await inSlack(world.harness, await world.line());
+  expect(world.lastText()).toContain('couldn’t check whether running pods');
+  expect(world.cluster.restarted).toHaveLength(restarts);
+});
+
+test('the question names no workload that the requester may not see', async () => {
+  const world = await openWorld(routes['rotate']);
+  world.cluster.add(externalSecret('private/ledger', [`${app}#${world.key}`]));
+  world.cluster.run(workload('private/ledger', { restartedBy: { who: 'reloader' } }));
+  failPodLists(world);
+  const text = flatText(await inSlack(world.harness, await world.line(), mediaPerson));
+  expect(text).toContain('a workload in another namespace');
+  expect(text).not.toContain('ledger');
+});
+
+test('an answered probe ends the doubt about lost data', async () => {
+  const world = await openWorld(routes['rotate']);
+  const { metadata } = world.vault;
+  await failProbes(world);
+  world.vault.metadata = metadata;
+  await inSlack(world.harness, await world.line());
+  expect(versionOf(world)).toBe(8);
+});

@@ -78,8 +78,12 @@ describe.each<[string, Arrange, string]>([
     expect(versionOf(world)).toBe(7);
   });
 
-  test('a script is warned', async () => {
-    const world = await open('rotate');
+  test.each([
+    ['before', (world: World) => arrange(world)],
+    ['after', (world: World) => arrangeAfterPlan(world, arrange)],
+  ])('a script is warned, if that happens %s its plan', async (_when, prepare) => {
+    const world = await openWorld(routes['rotate']);
+    await prepare(world);
     expect(flatText(await world.ask(await world.line(), shell))).toContain(warning);
     expect(versionOf(world)).toBe(8);
   });

@@ -22,6 +22,8 @@ interface Answer {
   readonly text: string;
 }
 
+export class UnacknowledgedError extends Error {}
+
 /** Throws if Slack reports an error instead, such as its timeout, or if the bot refuses the command. */
 export async function ask(slack: SlackStandIn, command: string): Promise<Answer> {
   const pattern = expected[command.split(' ')[1] ?? ''];
@@ -36,7 +38,8 @@ export async function ask(slack: SlackStandIn, command: string): Promise<Answer>
       shown.resolve({ ts: change.ts, ms: performance.now() - began });
   });
   try {
-    await slack.say({ user: people.admin, channel: channels.platform, text: command });
+    const { kind } = await slack.say({ user: people.admin, channel: channels.platform, text: command });
+    if (kind === 'operation_timeout') throw new UnacknowledgedError(`${command} wasn’t acknowledged in time`);
     const { ts, ms } = await shown.promise;
     const text = slack.history.findLast((each) => each.ts === ts)?.versions.at(-1)?.text ?? '';
     if (!pattern.test(text))

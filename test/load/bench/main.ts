@@ -17,6 +17,7 @@ import { measureDiscovery } from './measure-discovery.ts';
 import { measureFirstUse } from './measure-first-use.ts';
 import { measureIdle } from './measure-idle.ts';
 import { measureInventory } from './measure-inventory.ts';
+import { measureLargeList } from './measure-large-list.ts';
 import { measureLeak } from './measure-leak.ts';
 import { measureManyKeys } from './measure-many-keys.ts';
 import { measureParsers } from './measure-parsers.ts';
@@ -24,6 +25,7 @@ import { measurePods } from './measure-pods.ts';
 import { measureReadOnly } from './measure-read-only.ts';
 import { measureRotation } from './measure-rotation.ts';
 import { measureStart } from './measure-start.ts';
+import { compareWithPublished, readPublishedPage } from './published.ts';
 import { measureDetection } from './real/detect.ts';
 import { measureHealing } from './real/heal.ts';
 import { measureDatabases } from './real/measure-databases.ts';
@@ -34,6 +36,7 @@ import { measureNormalLife } from './real/measure-normal-life.ts';
 import { measureOutages } from './real/measure-outages.ts';
 import { withRealServers } from './real/with-real-servers.ts';
 import { formatReport, type Row } from './report.ts';
+import { isQuick } from './sample-size.ts';
 
 /** The median time that the real External Secrets takes for a forced sync on a quiet machine. */
 const realReconcileMs = 85;
@@ -54,6 +57,7 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
       rolloutMs: 1,
       rounds: 40,
       target: 1.15,
+      figure: 'rotation on mocks, ratio',
     }),
   'instant-rotation': () =>
     measureRotation({ name: 'instant sync', reconcileMs: 1, rolloutMs: 1, rounds: 40 }),
@@ -63,6 +67,7 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   parsers: async () => measureParsers(),
   cache: () => measureFullCache(bundle()),
   inventory: () => measureInventory(bundle()),
+  'large-list': () => measureLargeList(bundle()),
   clusters: () => measureClusters(bundle()),
   idle: () => measureIdle(bundle()),
   leak: () => measureLeak(bundle()),
@@ -117,7 +122,8 @@ async function measure(): Promise<readonly Row[]> {
     if (names.length > 1) for (const row of measured) console.error(`  ${row.what}: ${row.measured}`);
     rows.push(...measured);
   }
-  return rows;
+  // A quick run has smaller sizes than the published ones.
+  return isQuick() ? rows : [...rows, ...compareWithPublished(rows, readPublishedPage())];
 }
 
 console.log(describeMachine());

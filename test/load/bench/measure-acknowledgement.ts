@@ -91,6 +91,7 @@ function rowsOf({ bot, bare }: { readonly bot: readonly number[]; readonly bare:
     {
       what: '  p99 as a ratio to the bare app',
       measured: (ofBot / ofBare).toFixed(2),
+      figures: { 'acknowledgement, ratio': ofBot / ofBare },
     },
   ];
 }

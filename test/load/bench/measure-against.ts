@@ -11,6 +11,7 @@ import { buildBundle } from './build-bundle.ts';
 import { commonOptions, withoutSettleTime } from './common-options.ts';
 import { settledMemory } from './measure-cache.ts';
 import { sampleList, syntheticPaths } from './measure-inventory.ts';
+import { largeList, sampleLargeList } from './measure-large-list.ts';
 import { sampleSealAlert } from './measure-seal.ts';
 import { measureUnreadPaths } from './measure-unread-paths.ts';
 import type { Row } from './report.ts';
@@ -33,6 +34,7 @@ const comparisons = [
   { name: 'references', run: measureIdleWorkloads, rounds: sampleSize(5, 1), maxRatio: 1.1, isIdle: true },
   { name: 'paths', run: measureUnreadPaths, rounds: sampleSize(3, 1), maxRatio: 1.1 },
   { name: 'views', run: measureViews, rounds: sampleSize(3, 1), maxRatio: 1.1 },
+  { name: 'large-list', run: measureOverdueList, rounds: sampleSize(3, 1), maxRatio: 1.1 },
   { name: 'pods', run: measureManyPods, rounds: 3, maxRatio: 1.1 },
 ];
 
@@ -101,6 +103,13 @@ async function measureRotations(bundle: string, record: AddSample): Promise<void
 async function measureWarmList(bundle: string, record: AddSample): Promise<void> {
   const { warm } = await sampleList(bundle, listedSecrets);
   record(`warm list of ${listedSecrets} ExternalSecrets by age, ms`, warm);
+}
+
+async function measureOverdueList(bundle: string, record: AddSample): Promise<void> {
+  const { cpuMs, peakMb, acknowledgedMs } = await sampleLargeList(bundle);
+  record(`${largeList.cpuMs}, ms`, cpuMs);
+  record(`${largeList.peakMb}, MB`, peakMb);
+  record(`${largeList.acknowledgedMs}, ms`, acknowledgedMs);
 }
 
 async function measureFullCache(bundle: string, record: AddSample): Promise<void> {

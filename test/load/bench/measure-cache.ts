@@ -70,6 +70,7 @@ function memoryRows(idle?: number, afterwards?: number, plain?: number): readonl
     {
       what,
       measured: `${idle.toFixed(0)} MB at rest, ${afterwards.toFixed(0)} MB after the lists`,
+      figures: { 'memory at rest, MB': idle },
       target: '< 150 MB',
       met: Math.max(idle, afterwards) < 150,
     },

@@ -25,6 +25,13 @@ export async function measureCli(program: string): Promise<readonly Row[]> {
     const time = median(pairs.map(([ours]) => ours));
     const ratio = time / median(pairs.map(([, baseline]) => baseline));
     const measured = `${ratio.toFixed(2)} (${milliseconds(time)})`;
-    return { what: `${flag}, as a ratio to an empty script`, measured, target: '≤ 3', met: ratio <= 3 };
+    const figures = flag === '--help' ? { '--help, ratio': ratio } : {};
+    return {
+      what: `${flag}, as a ratio to an empty script`,
+      measured,
+      target: '≤ 3',
+      met: ratio <= 3,
+      figures,
+    };
   });
 }

@@ -9,6 +9,7 @@ import { waitFor } from '../../../playground/wait-for.ts';
 import { startWorld, type World } from '../../../playground/world.ts';
 import { askOften } from './ask.ts';
 import { settledMemory } from './measure-cache.ts';
+import type { FigureName } from './published.ts';
 import { milliseconds, type Row } from './report.ts';
 import { startChild, untilReady } from './start-child.ts';
 import { median } from './statistics.ts';
@@ -40,7 +41,12 @@ export async function measureClusters(bundle: string): Promise<readonly Row[]> {
   } finally {
     await Promise.all([one.world.close(), ten.world.close()]);
   }
-  const row = (key: keyof Sample, name: string, format: (value: number) => string): Row => {
+  const row = (
+    key: keyof Sample,
+    name: string,
+    format: (value: number) => string,
+    figure?: FigureName,
+  ): Row => {
     const what = `10 clusters of 1,000 ExternalSecrets against one of 10,000: ${name}`;
     const baseline = median(withOne.map((each) => each[key]));
     const measured = median(withTen.map((each) => each[key]));
@@ -51,11 +57,12 @@ export async function measureClusters(bundle: string): Promise<readonly Row[]> {
       measured: `${ratio.toFixed(2)} (${format(measured)} and ${format(baseline)})`,
       target: `≤ ${target}`,
       met: ratio <= target,
+      ...(figure && { figures: { [figure]: ratio } }),
     };
   };
   return [
-    row('memory', 'memory', (value) => `${value.toFixed(0)} MB`),
-    row('start', 'start', milliseconds),
+    row('memory', 'memory', (value) => `${value.toFixed(0)} MB`, 'memory with 10 clusters, ratio'),
+    row('start', 'start', milliseconds, 'start with 10 clusters, ratio'),
     row('list', '/secret list', milliseconds),
   ];
 }

@@ -75,6 +75,7 @@ export async function measureDiscovery(): Promise<readonly Row[]> {
     {
       what: 'finding entries: 1,000 and 10,000 ExternalSecrets',
       measured: `${milliseconds(smallMs)} and ${milliseconds(largeMs)} (${(largeMs / smallMs).toFixed(1)}×)`,
+      figures: { 'search for login checks, s': largeMs / 1000 },
       target: '≤ 12×',
       met: largeMs <= 12 * smallMs,
     },

@@ -35,6 +35,11 @@ export async function measureInventory(bundle: string): Promise<readonly Row[]> 
     {
       what: 'four times the secrets: time; added memory',
       measured: `${growth('warm')}; ${growth('addedMb')}`,
+      figures: {
+        'first list by age, s': samples[1].cold / 1000,
+        'warm list by age, ms': samples[1].warm,
+        'memory with cached metadata, MB': samples[1].totalMb,
+      },
     },
   ];
 }

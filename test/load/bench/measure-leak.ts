@@ -22,7 +22,10 @@ export async function measureLeak(bundle: string): Promise<readonly Row[]> {
   const growth = (key: keyof typeof small): number => large[key] / many / (small[key] / few);
   return [
     describe(few, small),
-    describe(many, large),
+    {
+      ...describe(many, large),
+      figures: { 'leak of 1,000 paths, s': large.ms / 1000, 'leak of 1,000 paths, MB': large.peakMb },
+    },
     judge('  time per path, as a ratio', growth('ms'), 1.3),
     judge('  CPU time per path, as a ratio', growth('cpuMs'), 1.3),
     judge('  peak memory per path, as a ratio', growth('peakMb'), 1),

@@ -33,6 +33,7 @@ export async function measureManyKeys(bundle: string): Promise<readonly Row[]> {
       {
         what: `/secret leaked, ${few} and ${many} keys read with ${shape}`,
         measured: `${milliseconds(small)} and ${milliseconds(large)} of CPU`,
+        figures: { [`leak of 1,000 keys with ${shape}, s`]: large / 1000 },
       },
       judge('  CPU time, as a ratio', large / small, 15),
     );

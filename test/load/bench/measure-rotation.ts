@@ -3,6 +3,7 @@ import { channels, people, app as slackApp } from '../../../playground/slack/see
 import { waitFor } from '../../../playground/wait-for.ts';
 import { startWorld, type World } from '../../../playground/world.ts';
 import type { Plan } from './plan.ts';
+import type { FigureName } from './published.ts';
 import { CallRecorder } from './record-calls.ts';
 import type { Again, Begin } from './repeat-calls.ts';
 import { milliseconds, type Row } from './report.ts';
@@ -23,6 +24,7 @@ export interface RotationProfile {
   readonly rounds: number;
   /** At most this ratio; absent where the line only helps to understand another. */
   readonly target?: number;
+  readonly figure?: FigureName;
 }
 
 /** One side of the comparison: stand-ins of its own, and who makes the calls. */
@@ -185,7 +187,7 @@ async function cpuOf(child: Child): Promise<number> {
 }
 
 function rowsOf(
-  { name, target }: RotationProfile,
+  { name, target, figure }: RotationProfile,
   { bot, bare }: { readonly bot: readonly Sample[]; readonly bare: readonly Sample[] },
   { cpu, first }: { readonly cpu: { readonly bot: number; readonly bare: number }; readonly first: Sample },
 ): readonly Row[] {
@@ -205,6 +207,7 @@ function rowsOf(
       what: '  as a ratio to the bare loop',
       measured: `${ratio.toFixed(2)} (${milliseconds(over)} more)`,
       ...(target === undefined ? {} : { target: `≤ ${target}`, met: ratio <= target }),
+      ...(figure && { figures: { [figure]: ratio } }),
     },
   ];
 }

@@ -1,3 +1,5 @@
+import type { FigureName } from './published.ts';
+
 /** One line of the table. */
 export interface Row {
   readonly what: string;
@@ -5,6 +7,8 @@ export interface Row {
   /** Absent: it is there to understand another line. */
   readonly target?: string;
   readonly met?: boolean;
+  /** The results that have a published figure, in that figure's unit. */
+  readonly figures?: Partial<Record<FigureName, number>>;
 }
 
 /** A row for a ratio that must not exceed `max`. */

@@ -13,6 +13,7 @@ function slackShowing(text: string) {
     },
     async say({ user }) {
       for (const listener of listeners) listener({ kind: 'message', ts: '1', onlyFor: user });
+      return { kind: 'acknowledged' };
     },
   };
 }

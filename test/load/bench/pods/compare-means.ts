@@ -1,5 +1,6 @@
 /** Reports the bot's times against a script's. */
 
+import type { FigureName } from '../published.ts';
 import { judge, milliseconds, type Row } from '../report.ts';
 
 export function compareMeans(
@@ -7,13 +8,14 @@ export function compareMeans(
   what: string,
   baseline: string,
   maxRatio = 2,
+  figure?: FigureName,
 ): readonly Row[] {
   // The kubelet looks at its containers once a second, so a median would jump by whole seconds.
   const mean = (all: readonly number[]): number => all.reduce((sum, each) => sum + each) / all.length;
   const describe = (all: readonly number[]): string =>
     `mean ${milliseconds(mean(all))}, maximum ${milliseconds(Math.max(...all))}, n = ${all.length}`;
   return [
-    { what, measured: describe(times.bot) },
+    { what, measured: describe(times.bot), ...(figure && { figures: { [figure]: mean(times.bot) / 1000 } }) },
     { what: `  ${baseline}`, measured: describe(times.script) },
     judge('  as a ratio', mean(times.bot) / mean(times.script), maxRatio),
   ];

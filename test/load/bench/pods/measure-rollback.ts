@@ -37,6 +37,7 @@ export async function measureRollback(bot: Installation, apps: Apps): Promise<re
     'automatic rollback, from the first crash to a ready pod',
     'a script that starts at that crash',
     1.8,
+    'automatic undo, s',
   );
 }
 

@@ -2,6 +2,7 @@ import { namesOf, showEntry } from '../../../../playground/text-client.ts';
 import type { Replica } from '../../../real/servers/raft-vault.ts';
 import { until } from '../../../real/servers/until.ts';
 import { vaultCall } from '../../../real/support.ts';
+import type { FigureName } from '../published.ts';
 import { milliseconds, type Row } from '../report.ts';
 import { sampleSize } from '../sample-size.ts';
 import { pause } from '../start-child.ts';
@@ -40,7 +41,10 @@ export async function measureDetection(): Promise<readonly Row[]> {
       await world.close();
     }
   }
-  return [rowOf('a seal', seals, sealed), rowOf('a crash', crashes, crashed)];
+  return [
+    rowOf('a seal', seals, sealed, 'alert about a seal, s'),
+    rowOf('a crash', crashes, crashed, 'alert about a crash, s'),
+  ];
 }
 
 /** Takes the active node down, and resolves as soon as it is seen to be down. */
@@ -71,12 +75,13 @@ async function sealNow({ vault }: WatchSite, active: Replica): Promise<void> {
   await until(isSealed, { what: `${active.name} to be sealed`, pollMs: 5 });
 }
 
-function rowOf(what: string, times: readonly number[], most: number): Row {
+function rowOf(what: string, times: readonly number[], most: number, figure: FigureName): Row {
   const longest = percentile(times, 100);
   return {
     what: `${what} of the active Vault node, until the alert is posted (${times.length} times)`,
     measured: `median ${milliseconds(median(times))}, longest ${milliseconds(longest)}`,
     target: `≤ ${most / 1_000} s`,
     met: longest <= most,
+    figures: { [figure]: median(times) / 1000 },
   };
 }

@@ -31,6 +31,7 @@ export async function measureHealing(): Promise<readonly Row[]> {
       {
         what: `resync of ${many} ExternalSecrets after the bot detects the unseal, relative to a plain loop`,
         measured: `${ratio.toFixed(2)} (median ${milliseconds(median(own))} and ${milliseconds(median(bare))})`,
+        figures: { 'resync after an unseal, ratio': ratio },
         target: '≤ 1.2',
         met: ratio <= 1.2,
       },

@@ -64,6 +64,7 @@ export async function measureDatabases(): Promise<readonly Row[]> {
       {
         what: 'database password, from command to login, relative to the plain calls',
         measured: `${ratio.toFixed(2)} (${milliseconds(median(took))} and ${milliseconds(median(bare))})`,
+        figures: { 'database password, ratio': ratio },
         target: '≤ 1.3',
         met: ratio <= 1.3,
       },

@@ -45,6 +45,7 @@ function rowsOf(taken: ReadonlyMap<number, number>): readonly Row[] {
     {
       what: '  time per ExternalSecret with 1,000, relative to 10',
       measured: ratio.toFixed(2),
+      figures: { 'sync of 1,000 readers, s': (taken.get(1000) ?? Number.NaN) / 1000 },
       target: 'linear: ≤ 1.1',
       met: ratio <= 1.1,
     },

@@ -86,7 +86,11 @@ function rowsOf(samples: Readonly<Record<Who, readonly number[]>>): readonly Row
     { what: 'one rotation, minimal calls', measured: show('least') },
     { what: 'one rotation, the bot’s calls in a plain loop', measured: show('same') },
     { what: 'one rotation, shell script', measured: show('script') },
-    { what: 'one rotation, Chatelaine', measured: show('bot') },
+    {
+      what: 'one rotation, Chatelaine',
+      measured: show('bot'),
+      figures: { 'rotation on real servers, ratio': pairedRatio(bot, same) },
+    },
     judge('  as a ratio to the same calls', pairedRatio(bot, same), 1.25),
     judge('  relative to the minimal calls', pairedRatio(bot, least), 1.5),
     ...(script.length === 0 ? [] : [judge('  as a ratio to the script', median(bot) / median(script), 0.35)]),

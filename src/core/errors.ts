@@ -93,6 +93,8 @@ export interface ErrorDetails {
    * work.
    */
   readonly outcomeUnknown?: boolean;
+  /** The request was only refused because it repeats one that has just been made, so the refusal is no cause for alarm. */
+  readonly isRepeat?: boolean | undefined;
   /**
    * The HTTP status. This field and `candidates` (the matches for an ambiguous name) are for callers that handle the
    * error. Neither is part of the message.
@@ -133,6 +135,7 @@ export class ChatelaineError extends Error implements ErrorDetails {
   /** The Slack user IDs in `next`. */
   readonly mentions: readonly string[];
   readonly outcomeUnknown?: boolean;
+  readonly isRepeat?: boolean | undefined;
   readonly status?: number;
   readonly candidates?: readonly string[];
   readonly namedPath?: string | undefined;
@@ -156,6 +159,7 @@ export class ChatelaineError extends Error implements ErrorDetails {
     this.mentions = mentions;
     this.setting = fault.setting;
     if (fault.outcomeUnknown === true) this.outcomeUnknown = true;
+    this.isRepeat = fault.isRepeat;
     if (fault.status !== undefined) this.status = fault.status;
     if (fault.candidates !== undefined)
       [this.candidates, this.namedPath] = [fault.candidates, fault.namedPath];

@@ -57,11 +57,10 @@ export function childContext<Whole, Schema extends z.ZodObject>(
     child.replace(whole, { ...read(whole), ...change });
   const ports = parent.portsFor(() => touchedByChild(child.operation, read(parent.state)));
   const passGate = parent.gateFor(() => changeOf(child.operation, read(parent.state)));
-  return narrowContext(
-    parent,
-    { read, write },
-    { ...ports, passGate, id: `${parent.id}-${child.index + 1}` },
-  );
+  const id = `${parent.id}-${child.index + 1}`;
+  // Two children may wait for the same workload, one after the other.
+  const within: StepContext<Whole>['within'] = (ms, name) => parent.within(ms, name && `${id} ${name}`);
+  return narrowContext(parent, { read, write }, { ...ports, passGate, id, within });
 }
 
 /** Where a parent stores the index of its child's next step. */

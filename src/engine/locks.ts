@@ -1,14 +1,15 @@
 /** The locks that keep two operations from changing the same secret at once. */
 
 import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import type { Call } from '../core/async/call.ts';
 import type { Clock } from '../core/clock.ts';
-import { ChatelaineError, fallBackOn, isKnownError } from '../core/errors.ts';
+import { amendError, ChatelaineError, fallBackOn, isKnownError } from '../core/errors.ts';
 import { ignoreConflict, type Lease, type Leases } from '../core/ports/leases.ts';
 import { describeDuration } from '../core/time.ts';
 import { isAbandoned } from './journal/abandoned.ts';
 import { JournalEntry, journalName, journals, phaseOf } from './journal/entry.ts';
-import type { Lock } from './operation.ts';
+import { type Lock, requestKind } from './operation.ts';
 import { labelsFor, type RecordStore } from './records/records.ts';
 import { describeRejected, type RejectedRecord, remedyFor } from './records/rejected.ts';
 
@@ -29,7 +30,7 @@ interface LockOwner {
 /** Acquires all locks of an operation, or throws already-at-work (naming the owner) and keeps none. Safe to repeat. */
 export async function acquireLocks(options: LockOptions, owner: LockOwner, call: Call): Promise<void> {
   try {
-    for (const lock of owner.entry.locks)
+    for (const lock of owner.entry.locks.filter(({ key }) => !owner.acquired.has(key)))
       owner.acquired.set(lock.key, await acquireLock(options, lock, owner, call));
   } catch (error) {
     // Release the locks only if another operation holds one of them. Other errors are retried, and an operation that
@@ -67,7 +68,7 @@ async function acquireLock(options: LockOptions, lock: Lock, owner: LockOwner, c
     const current = await options.records.leases.get(wanted.name, call);
     if (current === undefined) continue;
     if (current.owner === owner.id) return current;
-    await assertFree(options, lock, current, call);
+    await assertFree(options, { lock, entry: owner.entry }, current, call);
     const next = { ...current, ...wanted, transitions: current.transitions + 1 };
     const taken = await options.records.leases.replace(next, call).catch(ignoreConflict);
     if (taken !== undefined) return taken;
@@ -89,18 +90,29 @@ function lockName(key: string): string {
  */
 async function assertFree(
   { records, clock }: LockOptions,
-  lock: Lock,
+  { lock, entry }: { readonly lock: Lock; readonly entry: JournalEntry },
   current: Lease,
   call: Call,
 ): Promise<void> {
   const journal = await records.leases.get(journalName(current.owner), call);
   if (journal === undefined) return;
   const read = records.read(journals, journal);
-  if (read.record?.phase === 'working') throw lockedError(lock, read.record, staleHolderHint(journal, clock));
+  if (read.record?.phase === 'working') {
+    const error = lockedError(lock, read.record, staleHolderHint(journal, clock));
+    throw isSameRequest(read.record, entry) ? amendError(error, { isRepeat: true }) : error;
+  }
   if (read.rejected === undefined || phaseOf(read) !== undefined) return;
   if (read.rejected.problem === 'unsigned' && (await isAbandoned(journal, records.leases, clock, call)))
     return;
   throw rejectedHolderError(lock, read.rejected);
+}
+
+/** Whether a person has sent their command again, as they may if the first one was slow to start. */
+function isSameRequest(holder: JournalEntry, { actor, kind, locks }: JournalEntry): boolean {
+  // A request takes its locks before it is saved as an operation.
+  const isSameWork =
+    holder.kind === requestKind || (holder.kind === kind && isDeepStrictEqual(holder.locks, locks));
+  return holder.actor.id === actor.id && isSameWork;
 }
 
 function rejectedHolderError(lock: Lock, rejected: RejectedRecord): ChatelaineError {

@@ -118,8 +118,9 @@ export async function showFirstCard(
     const messageRef = await within(call, firstCardTimeoutMs, 'showing the card', (limited) =>
       surface.show(replyTo, card, limited, continues),
     );
-    // Kept in memory first, so that this pod can remove the card if it loses the journal before the save.
+    // Kept in memory first, so that this pod can reuse or remove the card if it loses the journal before the save.
     journal.updateUnsaved({ messageRef });
+    journal.updateForReclaim({ messageRef });
     await journal.save({}, call);
   } catch (error) {
     if (!call.signal.aborted) log.warn({ ...fields, reason: describeUnknown(error) }, 'card not shown');

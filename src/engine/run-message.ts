@@ -17,7 +17,6 @@ import {
   type CardOptions,
   type EditFence,
   notificationOf,
-  removeUnsavedCard,
   showFirstCard,
   showLastCard,
 } from './operation-message.ts';
@@ -89,12 +88,6 @@ export class RunMessage {
   /** Waits for the first card, and replies in its thread. */
   reply(card: Card, name: string): Promise<void> {
     return this.#firstCard.then(() => this.#reply(card, name));
-  }
-
-  /** Called when another pod resumes the operation without knowing about the card that this pod posted. */
-  async removeUnsavedCard(): Promise<void> {
-    await this.#firstCard;
-    await removeUnsavedCard(this.#cardOptions(), this.#journal, this.#run.shutdownCall);
   }
 
   /**
@@ -169,6 +162,8 @@ export class RunMessage {
     const { surface, clock, log } = this.#options;
     const { messageRef, predecessors } = this.#journal.entry;
     if (messageRef === undefined) return;
+    // After a pause of this process, the timer that aborts the call may not have fired yet.
+    this.#journal.assertHeld();
     const author = predecessors === undefined ? this.#journal.id : `${this.#journal.id}+${predecessors}`;
     const reply = (): Promise<void> => surface.reply(messageRef, card, this.#run.call, `${author} ${name}`);
     await retryWhileUnavailable(clock, this.#run.call, reply).catch((error: unknown) => {

@@ -17,7 +17,7 @@ export interface StartContext
       RequestContext,
       'actor' | 'requestId' | 'replyTo' | 'storedView' | 'reviewWork' | 'confirmStart'
     >,
-    Pick<StartRequest, 'onFinalState' | 'answers'> {
+    Pick<StartRequest, 'onFinalState' | 'answers' | 'checkUnderLock'> {
   readonly outline?: Pick<PlannedWork, 'parts' | 'warnings'>;
   readonly operations: Pick<Operations, 'start'>;
   /** The operation ID (default: the request ID). A request that is delivered twice must produce the same ID. */
@@ -41,7 +41,7 @@ export async function start<Schema extends z.ZodObject>(
   state: NoInfer<z.infer<Schema>>,
   locks: readonly Lock[] = [],
 ): Promise<Card | undefined> {
-  const { actor, requestId, replyTo, replaces, onFinalState } = context;
+  const { actor, requestId, replyTo, replaces, onFinalState, checkUnderLock } = context;
   const id = operationIdOf(context);
   // A dry run ends here, and so does a request whose plan has to be confirmed: see dispatcher/plan/review.ts.
   const { answers = [] } = (await context.reviewWork?.({ kind, state, ...context.outline })) ?? context;
@@ -49,5 +49,5 @@ export async function start<Schema extends z.ZodObject>(
   const request = { id, kind, state, locks, view: context.storedView, actor, requestId, replyTo, notes };
   const predecessor = replaces && { continues: replaces.id, messageRef: replaces.messageRef };
   // operations.ts saves the journal and takes the locks. Then run.ts runs the steps.
-  return context.operations.start({ ...request, ...predecessor, answers, onFinalState });
+  return context.operations.start({ ...request, ...predecessor, answers, onFinalState, checkUnderLock });
 }

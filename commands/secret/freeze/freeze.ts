@@ -50,6 +50,7 @@ declare module '../../../src/core/cards/bot-command.ts' {
 export const freeze = defineCommand({
   name: 'secret freeze',
   notDone: () => 'Nothing was frozen',
+  whileUnsaved: 'The freeze isn’t in force yet.',
   summary: 'Temporarily block changes to secrets',
   details: [
     `Chatelaine rejects all changes to the frozen secrets until someone lifts the freeze with ${commandExample('secret thaw')}. Running operations stop before their next step. A freeze doesn’t stop the External Secrets Operator from syncing.`,

@@ -8,6 +8,7 @@ import { readChanges } from '../../keys/metadata/changes.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';
 import type { StoredEntries } from '../../keys/metadata/lists.ts';
 import { readManager } from '../../keys/metadata/manager.ts';
+import { readVersionRecords } from '../../keys/metadata/versions.ts';
 import type { Refusal } from '../../keys/refusals/refusal.ts';
 import { assertNoRefusal } from '../../keys/refusals/refusal-error.ts';
 import { issuerEntriesAt, managedKeysAt, type WorkerPort } from '../../keys/selection/issuer-entries.ts';
@@ -61,9 +62,20 @@ function checkRateLimits(
   // A value that broke an app may be corrected at once. The daily limit still applies.
   const hasBrokenApp = readChanges(metadata).get(metadata.currentVersion)?.outcome === 'failing';
   if (last !== undefined && !hasBrokenApp && last.ageMs >= 0 && last.ageMs < pauseSeconds * 1000)
-    return { code: 'too-soon', action, pauseSeconds, ...last };
+    return { code: 'too-soon', action, pauseSeconds, ...last, isRepeat: isRepeat(context, metadata, last) };
   const states = keyStatesOf(setupOf(context, path), metadata);
   return checkDailyLimit({ ...source, target, vault: context.vault, states }, rotationsPerDay, now);
+}
+
+/** Whether the requester has probably typed the command twice, or couldn't know of the write when they typed it. */
+function isRepeat(
+  { actor, askedAt }: PlanContext,
+  metadata: StoredEntries,
+  last: { version: number },
+): boolean {
+  const record = readVersionRecords(metadata).find(({ version }) => version === last.version);
+  if (record === undefined || askedAt === undefined) return false;
+  return record.actor === actor.id || Date.parse(record.at) > askedAt;
 }
 
 /** Refuses a write that may push a pinned version past `max_versions`. */

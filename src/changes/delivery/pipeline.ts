@@ -19,7 +19,7 @@ export async function prepareClusters(
   isUnwritten = false,
 ): Promise<void> {
   await waitForPlannedClusters(context, isUnwritten);
-  await prepareDelivery(context, isUnwritten || context.takenOver === 0);
+  await prepareDelivery(context, isUnwritten || !context.isResumed);
 }
 
 /** Has External Secrets copy the value into each Kubernetes Secret of the first cluster. */

@@ -1,5 +1,6 @@
 /** Carries the values that a person entered on the one-time page to the operation that writes them. */
 
+import type { Call } from '../../core/async/call.ts';
 import { isHandover } from '../../core/async/interruption.ts';
 import { type ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { SecretValues } from '../../core/ports/vault.ts';
@@ -42,6 +43,11 @@ export class PendingValues {
   finish(id: string, result: WriteResult): void {
     this.#entries.get(id)?.resolve(result);
     this.drop(id);
+  }
+
+  /** Like `finish`, unless the pod lost the journal. It may reclaim the journal after a stall, and then needs the values. */
+  fail({ id, call }: { readonly id: string; readonly call: Call }, result: WriteResult): void {
+    if (!isKnownError(call.signal.reason, 'lease-lost')) this.finish(id, result);
   }
 
   drop(id: string): void {

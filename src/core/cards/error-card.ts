@@ -41,7 +41,7 @@ export function errorCard(error: ChatelaineError, requestId?: string, notDone?: 
   return {
     state: 'failure',
     title: title ?? capitalise(problem),
-    isQuiet: isUserError(error),
+    isQuiet: isUserError(error) || error.isRepeat === true,
     lines: title === undefined ? [formatMarkup(state), adviceLine(error)] : errorLines(error),
     ...(error.snippet && { snippet: error.snippet }),
     requestId,

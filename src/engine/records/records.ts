@@ -22,6 +22,7 @@ import { beforeRestore, kindLabel, LeaseSignatures, recordAnnotation } from './s
 import { toStored } from './stored-names.ts';
 import { firstFormat, formatRecordText, parseRecordText, type RecordText } from './text.ts';
 import { keepUnknownFields, safeParseStored } from './unknown-fields.ts';
+import { writeOnce } from './write-once.ts';
 
 /** One kind of record. */
 export interface RecordKind<T> {
@@ -351,7 +352,9 @@ export class Records<T> {
       transitions: 0,
     };
     try {
-      const created = await this.#store.leases.create(this.#store.encode(this.#kind, lease, record), call);
+      const { leases } = this.#store;
+      const wanted = this.#store.encode(this.#kind, lease, record);
+      const created = await writeOnce(leases, wanted, () => leases.create(wanted, call), call);
       // Sign the record again, now that the uid is known (see `signedText`).
       return await this.change({ record, lease: created }, record, call);
     } catch (error) {
@@ -395,7 +398,10 @@ export class Records<T> {
   async #replace(lease: Lease, record: T, call: Call): Promise<StoredRecord<T> | undefined> {
     const renewed = { ...lease, renewTime: this.#store.timestamp() };
     const wanted = this.#store.encode(this.#kind, renewed, record, lease);
-    const changed = await this.#store.leases.replace(wanted, call).catch(ignoreConflict);
+    const { leases } = this.#store;
+    const changed = await writeOnce(leases, wanted, () => leases.replace(wanted, call), call).catch(
+      ignoreConflict,
+    );
     return changed && { record, lease: changed };
   }
 

@@ -100,6 +100,8 @@ export interface Command {
   readonly aliases?: readonly string[];
   /** Returns the card title for a failure: `media/jellyfin was not rotated`. */
   readonly notDone: (target: string) => string;
+  /** A sentence for a request that isn't saved, if the user might otherwise rely on its effect. */
+  readonly whileUnsaved?: string;
   /** One line for the overview, without a full stop. */
   readonly summary: string;
   /** Paragraphs for the command's help. */

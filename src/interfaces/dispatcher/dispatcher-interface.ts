@@ -27,8 +27,8 @@ export interface Dispatcher {
   /** Like `parse`, for the fields of a submitted form. */
   parseFields(command: Command, rawArgs: RawArguments, actor: Actor): ParseResult;
   /**
-   * Saves a request that will change something, before the request is acknowledged. Resolves with undefined if a bot
-   * pod has already received it. Throws if it can't be saved, in which case it is not run.
+   * Saves a request that will change something, and keeps trying for a minute. Resolves with undefined if a bot pod
+   * has already received it. If it throws with an unknown outcome, the request may be saved, and a pod then runs it.
    */
   receive(request: DispatchRequest): Promise<StoredRequest | undefined>;
   /**
@@ -93,6 +93,8 @@ export interface DispatchRequest extends Invocation {
    * trigger ID.
    */
   readonly deliveryId: string;
+  /** When a request from Slack arrived, in milliseconds since 1970. */
+  readonly askedAt?: number;
   /** Ends the work when the process stops. */
   readonly signal: AbortSignal;
   /** Called just before an operation starts. If it returns false, the operation doesn't start. */

@@ -108,13 +108,14 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
     secretNamedIn: (text, actor) => findNamedSecret(text, secretsEverywhere(options, actor)),
     linkState: async (linkId, call) => (await options.valueRequests?.stateOf(linkId, call)) ?? 'expired',
     homes: options.openHomes?.(options),
-    async receive({ command, rawArgs, actor, replyTo, deliveryId }) {
+    async receive({ askedAt, command, rawArgs, actor, replyTo, deliveryId }) {
       const id = requestIdOf(deliveryId);
       const request = {
         id,
         requestId: id,
         actor,
         replyTo,
+        askedAt: askedAt ?? options.clock.now(),
         asked: { command: storedCommandName(command.name, rawArgs), given: rawArgs, deliveryId },
       };
       if (!isJournaled({ command, rawArgs }))
@@ -123,6 +124,7 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
           signal: new AbortController().signal,
           keepAnswer: async () => undefined,
           close: async () => undefined,
+          reclaim: async () => undefined,
         };
       const started = options.clock.monotonic();
       try {
@@ -140,14 +142,14 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
       const id = requestIdOf(deliveryId);
       return options.operations.claim({ id, kind: 'refused', actor, requestId: id, replyTo });
     },
-    async resume({ asked, actor, replyTo, fault }, signal) {
+    async resume({ asked, askedAt, actor, replyTo, fault }, signal) {
       const { command: stored, given: rawArgs, deliveryId } = StoredCommand.parse(asked);
       const { name } = readCommandName(stored);
       const named = options.commands.find((each) => each.name === name);
       const command = named?.variantFor?.(rawArgs) ?? named;
       if (command === undefined)
         return { card: errorCard(internalError(`running /${name}`), requestIdOf(deliveryId)) };
-      const request = { command, rawArgs, actor, replyTo, deliveryId, signal };
+      const request = { command, rawArgs, actor, replyTo, deliveryId, askedAt, signal };
       if (fault !== undefined) return { card: refusedCard(request, fault, requestIdOf(deliveryId)) };
       return runCommand(options, request);
     },
@@ -240,6 +242,7 @@ async function runCommand(
       requestId,
       replyTo,
       call: callFor(command, call),
+      askedAt: request.askedAt,
       addNote: notes.add,
       async confirmStart() {
         // Another bot pod may have taken over the request while the command was still planning.

@@ -69,15 +69,10 @@ function suggestionButton(command: BotCommand, { code }: ChatelaineError): reado
 export function refusedCard(request: Invocation, error: ChatelaineError, requestId: string): Card {
   const { command, rawArgs } = request;
   const target = String(rawArgs['target'] ?? '');
-  const notDone = command.notDone(
-    /^[a-z0-9.*,:/-]{1,80}$/.test(target) ? quoteIfWord(target) : quote(target),
-  );
+  const name = /^[a-z0-9.*,:/-]{1,80}$/.test(target) ? quoteIfWord(target) : quote(target);
   const outcomeUnknown = error.outcomeUnknown === true && !isReadOnly(command);
-  const card = errorCard(
-    error,
-    requestId,
-    outcomeUnknown ? `Can’t tell whether ${commandExample(typedCommand(command, {}))} succeeded` : notDone,
-  );
+  const unknown = `Can’t tell whether ${commandExample(typedCommand(command, {}))} succeeded${target && ` for ${name}`}`;
+  const card = errorCard(error, requestId, outcomeUnknown ? unknown : command.notDone(name));
   return { ...card, actions: candidateButtons(request, error) };
 }
 

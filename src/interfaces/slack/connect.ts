@@ -121,6 +121,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
       void work.track(notify({ user: asked.user, responseUrl }, card, shutdown.signal));
     },
   });
+  const cards = surfaceWithNames(surface, commandNames);
   const random = options.random ?? Math.random;
   const receiver = createSlackReceiver({ ...options, identity, apiUrl, fetch, logger, random });
   const shutdown = new AbortController();
@@ -140,6 +141,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
       }),
       seenRequests: createSeenRequests(clock),
       notify,
+      cards,
       call: interactive,
       clock,
       log,
@@ -153,7 +155,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
   }
 
   return {
-    surface: surfaceWithNames(surface, commandNames),
+    surface: cards,
     async start(dispatcher) {
       await identity.load(shutdown.signal);
       const slackContext = contextFor(dispatcher);

@@ -4,6 +4,7 @@ import type { LRUCache } from 'lru-cache';
 import type { CommandNames } from '../../core/cards/command-names.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log.ts';
+import type { OperationSurface } from '../../core/ports/surface.ts';
 import type { Dispatcher } from '../dispatcher/dispatcher-interface.ts';
 import type { SlackCall } from './api/client.ts';
 import type { ClaimedUser, MemberCheck } from './membership-check.ts';
@@ -25,6 +26,7 @@ export interface SlackContext {
   readonly members: MemberCheck;
   readonly seenRequests: SeenRequests;
   readonly notify: NotifyPerson;
+  readonly cards: Pick<OperationSurface, 'show' | 'remove'>;
   /**
    * Calls Slack's Web API with a short timeout, because Slack waits only three seconds for the bot's answer to a
    * request.
@@ -84,11 +86,13 @@ export interface Interaction {
   readonly responseUrl: string | undefined;
   /** Stays the same if Slack delivers the interaction again. */
   readonly deliveryId: string;
-  readonly acknowledger: Pick<Acknowledger, 'acknowledge' | 'recordAnswer'>;
+  readonly acknowledger: Pick<Acknowledger, 'accept' | 'acknowledge' | 'recordAnswer'>;
   /** The form that was submitted. */
   readonly form?: FormPayload;
   /** When a submitted form arrived, on the monotonic clock. */
   readonly receivedAt?: number;
+  /** When a command arrived, in milliseconds since 1970. Checking the requester can take half a minute. */
+  readonly askedAt?: number;
   /** When a message was sent, if it arrived too late to run without confirmation. */
   readonly lateSince?: string | undefined;
   /** Whether the button opens the command's form even if no argument is missing. */

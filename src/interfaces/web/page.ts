@@ -4,6 +4,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { LRUCache } from 'lru-cache';
 import type { Call } from '../../core/async/call.ts';
+import { deciding } from '../../core/async/decision.ts';
 import { startTimer } from '../../core/async/timer.ts';
 import { findShellCommands } from '../../core/cards/card.ts';
 import { type CommandNames, renameCommands } from '../../core/cards/command-names.ts';
@@ -225,9 +226,8 @@ class Page {
 
   #call(request?: ValueRequest): Call {
     const { signal } = this.#options;
-    return request === undefined
-      ? { signal, requestId: 'page' }
-      : { signal, requestId: request.requestId, actor: request.actor };
+    const asked = request ? { requestId: request.requestId, actor: request.actor } : { requestId: 'page' };
+    return deciding({ signal, ...asked });
   }
 }
 

@@ -1,5 +1,6 @@
 /** Stores in custom_metadata when each key got its value. */
 
+import type { KeyName } from '../../core/names/names.ts';
 import type { MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
 import { readChanges } from './changes.ts';
 import { decodedOnce } from './decoded-once.ts';
@@ -194,6 +195,19 @@ export function isRotatedSince({ custom }: StoredEntries, key: string, since: st
   // Rotations are recorded in whole seconds.
   const start = Math.floor(Date.parse(since) / 1000) * 1000;
   return recorded?.by !== undefined && Date.parse(recorded.last) >= start;
+}
+
+/** When the bot last wrote a new value for the key, even one that was undone, in epoch milliseconds. 0 if unknown. */
+export function lastRotationOf(metadata: Dated, key: KeyName): number {
+  const changes = readChanges(metadata);
+  const rotation = readVersionRecords(metadata).find(({ version }) => {
+    const change = changes.get(version);
+    return change?.action === 'rotate' && change.keys.includes(key);
+  });
+  // The history may have had no room for the key.
+  const current = dateOfKey(metadata, key);
+  const times = [rotation?.at, current?.by && current.last];
+  return Math.max(...times.map((time) => Date.parse(time ?? '') || 0));
 }
 
 /** When each key was last rotated, in epoch milliseconds. NaN if its entry is malformed. */

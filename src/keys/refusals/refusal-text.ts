@@ -52,8 +52,9 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
         : 'Change the value at its source. If nothing writes this path any more, remove `managed-by` from the metadata.',
     };
   },
-  'too-soon': ({ action, ageMs, version, pauseSeconds }) => ({
+  'too-soon': ({ action, ageMs, version, pauseSeconds, isRepeat = false }) => ({
     code: 'limit-reached',
+    isRepeat,
     problem: `this secret was last ${done[action]} ${describeDuration(ageMs)} ago (v${version})`,
     next: `Wait at least ${pauseSeconds} s between rotations of the same path. To check the previous rotation, use ${commandExample('secret status')}.`,
   }),

@@ -56,6 +56,7 @@ export interface RefusalParameters {
     readonly ageMs: number;
     readonly version: number;
     readonly pauseSeconds: number;
+    readonly isRepeat?: boolean;
   };
   'too-often': Pick<SecretMetadata, 'maxVersions' | 'maxVersionsIs'> &
     OfSecret & {

@@ -36,21 +36,23 @@ const maxWaitsForCluster = 20;
 export function createFreezeChecks({ freezes, permissions, clock }: FreezeCheckOptions): CreateFreezeCheck {
   return (touches, assertHeld, view, checkData = async () => undefined) => {
     const touched = (): Touched => touchedInClusters(touches(), view);
+    const clusters = () => view?.fleet.clusters ?? [];
     async function pass(call: Call): Promise<void> {
       for (let attempt = 1; ; attempt += 1) {
         call.signal.throwIfAborted();
         try {
           await checkData(call);
           // The result is at most a second old.
-          const freeze = findBlockingFreeze(await freezes.readRecent(), touched, view?.fleet.clusters ?? []);
+          const freeze = findBlockingFreeze(await freezes.readRecent(), touched, clusters());
           if (freeze !== undefined && 'unreachable' in freeze && attempt < maxWaitsForCluster) {
             await clock.sleep(retryPauseMs, call.signal);
             continue;
           }
           if (freeze !== undefined) throw frozenError(freeze, { permissions });
           call.signal.throwIfAborted();
-          assertHeld();
-          return;
+          const renewal = assertHeld();
+          if (renewal === undefined) return;
+          await renewal;
         } catch (error) {
           if (!isRecoverable(error, call)) throw error;
           await clock.sleep(retryPauseMs, call.signal).catch(() => {

@@ -5,6 +5,7 @@ import type { CommandReply } from '../../core/cards/card.ts';
 import { type StartContext, start } from '../../engine/start.ts';
 import type { RotationRequest } from './kinds/definition.ts';
 import { kindFor, rotationLocks } from './kinds/kinds.ts';
+import { startUnlessRepeated } from './repeat.ts';
 
 /** Plans the rotation and runs it. If the rotation is refused, this throws before anything has changed. */
 export async function startRotation(
@@ -14,5 +15,9 @@ export async function startRotation(
   const kind = kindFor(request, context);
   const state = await kind.plan(context, { ...request, finishesLeak: true });
   const locks = rotationLocks(context.vault, request.secret.name, kind.locks(state));
-  return { operationCard: await start(context, kind.operation, state, locks) };
+  return startUnlessRepeated(context, {
+    target: request.secret.name,
+    rotatedAt: () => (request.isUndo === true ? undefined : kind.rotatedAt?.(context, state)),
+    start: (check) => start({ ...context, ...check }, kind.operation, state, locks),
+  });
 }

@@ -61,7 +61,7 @@ describe('an operation has one message, even if its pod', () => {
     await work;
   });
 
-  it('takes the operation over from itself', async () => {
+  it('wakes up after its lease has ended, and resumes the operation itself', async () => {
     const world = new World();
     const hooks = sleeper((call) => call === 'show');
     const work = startRotation(replica(world, 'a', { hooks }));
@@ -69,7 +69,7 @@ describe('an operation has one message, even if its pod', () => {
     const slept = replicaTime();
     await until('the lease has ended', () => replicaTime() - slept > 400);
     hooks.wake();
-    expect(await work).toBeUndefined();
+    await work;
     await closed(world);
     expect([...world.messages.values()].map((cards) => cards.at(-1)?.state)).toEqual(['success']);
   });

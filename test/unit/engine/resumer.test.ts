@@ -16,7 +16,7 @@ async function startResumer(world: World) {
   const resume = vi.fn(async () => undefined);
   const records = recordsIn(world.leasesInCluster);
   const options = { records, clock, owner: 'b', durationSeconds: 180, log: silentLog, stop: stop.signal };
-  new Resumer({ ...options, assertKnown: () => undefined, resume }).start();
+  new Resumer({ ...options, assertKnown: () => undefined, isReclaiming: () => false, resume }).start();
   const isIdle = () => sleep.mock.calls.length === list.mock.calls.length;
   await until('the first search has ended', isIdle);
   async function nextSearch(): Promise<readonly string[]> {

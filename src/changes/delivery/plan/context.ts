@@ -8,6 +8,7 @@ export type PlanContext = Pick<
   RequestContext,
   | 'actor'
   | 'addNote'
+  | 'askedAt'
   | 'call'
   | 'clock'
   | 'cluster'

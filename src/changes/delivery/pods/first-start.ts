@@ -17,7 +17,8 @@ import { runningSinceOf } from '../../verdict/pod-starts.ts';
 import { expectsPods } from '../observe-pods.ts';
 import type { Waiting } from '../plan/restart-decision.ts';
 import { type ConsumerProgress, type DeliveryState, formatWorkload, settleMsOf } from '../state.ts';
-import { oldPodReason, revisionsOf, runOf, withReason } from './evidence.ts';
+import { oldPodReason, revisionsOf, withReason } from './evidence.ts';
+import { PodObserver } from './observer.ts';
 import { inspectPods } from './recheck.ts';
 
 /** Finds what waits for an app's first values, which go into the paths that have keys. */
@@ -80,24 +81,26 @@ export async function awaitFirstStart(
 ): Promise<ConsumerProgress> {
   const { clock, state } = context;
   const settleMs = settleMsOf(state);
-  const deadline = clock.monotonic() + state.rolloutMs + settleMs;
-  let running = { runs: '', since: 0 };
+  const name = `first start of ${formatWorkload(consumer)} after ${consumer.state === 'failed' ? 'a failure' : 'the write'}`;
+  const deadline = context.within(state.rolloutMs + settleMs, name);
+  const observer = new PodObserver(context, name, () => inspectPods(context, consumer, (pods) => pods));
   let revisions: string[] = [];
   const judge = (pods: readonly Pod[]): Reason => {
     const reason = findObstacle(consumer, pods, clock.now());
-    const runs = reason === undefined ? currentPods(pods).map(runOf).toSorted().join() : '';
-    revisions = revisionsOf(currentPods(pods));
-    if (runs !== running.runs) running = { runs, since: clock.monotonic() };
+    const current = currentPods(pods);
+    const settled = observer.settled(reason === undefined ? current : [], settleMs);
+    revisions = revisionsOf(current);
     if (reason !== undefined) return reason;
-    return clock.monotonic() - running.since >= settleMs
-      ? { code: 'rolled-out', replicas: currentPods(pods).length }
+    return settled.length === current.length && (settleMs === 0 || observer.isUpToDate())
+      ? { code: 'rolled-out', replicas: current.length }
       : { code: 'settling', seconds: settleMs / 1_000, isProbed: false };
   };
   // A database's operator has only just reported that it accepts the password.
   const earliest = state.databaseUsers.length > 0 ? clock.now() : Number.NEGATIVE_INFINITY;
   const reason = await poll(context, { intervalMs: pollMs }, async () => {
-    const found = await inspectPods(context, consumer, judge);
-    const isOver = found.code === 'rolled-out' || clock.monotonic() >= deadline;
+    const found = await observer.check(judge);
+    context.call.signal.throwIfAborted();
+    const isOver = found.code === 'rolled-out' || deadline.signal.aborted;
     const restarts = found.code === 'pod-starting' ? found.problem.restartCount : undefined;
     if (restarts !== undefined && (isOver || restarts >= toleratedRestarts)) {
       if (await crashesOnItsOwn(context, consumer, { earliest, isOver })) return asResult(found);

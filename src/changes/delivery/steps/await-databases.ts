@@ -3,6 +3,7 @@
 import { decisionCall } from '../../../core/async/decision.ts';
 import { settleAll } from '../../../core/async/promises.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
+import { formatObjectName } from '../../../core/names/names.ts';
 import type { PasswordOutcome } from '../../../core/ports/databases.ts';
 import { withClause } from '../../../core/reasons/reason.ts';
 import type { StepContext } from '../../../engine/operation.ts';
@@ -84,7 +85,11 @@ async function awaitPassword(
     if (early.state === 'late' && early.isUnchanged === true) return possiblyAlreadySet(user);
     if (early.state !== 'late') return progressOf(early);
   }
-  const outcome = await databases.awaitPassword(user, before, context.within(state.syncMs));
+  const outcome = await databases.awaitPassword(
+    user,
+    before,
+    context.within(state.syncMs, `password of ${user.kind} ${formatObjectName(user)}`),
+  );
   if (user.mayBeSet === true && outcome.state === 'late' && outcome.isUnchanged === true)
     return possiblyAlreadySet(user);
   return progressOf(outcome);

@@ -206,7 +206,8 @@ async function watchFirstStart(
 /** Gives Reloader time to start the rollout, and assigns the restart to the bot if it doesn't. */
 async function awaitReloader({ context }: Restart, consumer: ConsumerProgress): Promise<ConsumerProgress> {
   const { clock, call, state } = context;
-  const deadline = context.within(Math.min(reloaderTimeoutMs, state.rolloutMs / 2));
+  const timeoutMs = Math.min(reloaderTimeoutMs, state.rolloutMs / 2);
+  const deadline = context.within(timeoutMs, `Reloader for ${formatWorkload(consumer)}`);
   let idle = consumer;
   // Start with short pauses, because Reloader normally reacts within milliseconds.
   const intervalMs = (pauses: number): number => backoff({ initialMs: 50, maxMs: 1_000 }, pauses);
@@ -222,9 +223,10 @@ async function rollOut(
   { context, passGate, since, show, peers, cancellation, turn }: Restart,
   consumer: ConsumerProgress,
 ): Promise<Verification> {
-  // Each workload has its own timeout, so that a stuck rollout doesn't use up the time of queued ones.
-  const call = context.within(context.state.rolloutMs);
   const mark = consumer.mark ?? context.id;
+  const name = `restart ${mark} of ${formatWorkload(consumer)}`;
+  // Each workload has its own timeout, so that a stuck rollout doesn't use up the time of queued ones.
+  const call = context.within(context.state.rolloutMs, name);
   const ticket: RolloutBaseline =
     consumer.ticket ??
     (await retryWhileUnavailable(
@@ -242,6 +244,7 @@ async function rollOut(
   const newPods = newPodsOf(consumer, { since, mark, createdFrom: ticket.restartAt }, context.state.syncMs);
   const working = { ...consumer, newPods };
   const follower = new PodFollower(context, {
+    name,
     consumer,
     ticket,
     newPods,

@@ -34,8 +34,10 @@ const maxConcurrentSyncs = 16;
 export async function syncReaders(context: StepContext<SyncedState>, write?: VaultWrite): Promise<void> {
   const limit = pLimit(maxConcurrentSyncs);
   const ignoresVersions = !context.state.consumers?.some(({ by }) => by === 'reloader');
-  const call = permitted(await context.passGate({ ignoresVersions }), context.within(context.state.syncMs));
+  const permit = await context.passGate({ ignoresVersions });
   const readers = [...context.state.readers];
+  const waitName = `sync ${readers.map(formatObjectName).join()}`;
+  const call = permitted(permit, context.within(context.state.syncMs, waitName));
   const update = (index: number, reader: ReaderProgress): void => {
     readers[index] = reader;
     context.update({ readers: [...readers] });

@@ -86,7 +86,7 @@ async function write(context: StepContext<SetState>, pendingValues: PendingValue
   try {
     await writeVersion(context, pendingValues.get(context.id));
   } catch (error) {
-    pendingValues.finish(context.id, failedWriteResult(context.state.write, error));
+    pendingValues.fail(context, failedWriteResult(context.state.write, error));
     throw error;
   }
   const { state, version } = context.state.write;

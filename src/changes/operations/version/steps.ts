@@ -61,7 +61,7 @@ async function prepare(context: StepContext<VersionState>): Promise<void> {
   await waitForPlannedClusters(context, isUnwritten);
   if (isUnwritten) await testOldValue(context);
   // Reloader, Flux and database operators react as soon as a Secret changes, so their state is recorded first.
-  await prepareDelivery(context, isUnwritten || context.takenOver === 0);
+  await prepareDelivery(context, isUnwritten || !context.isResumed);
 }
 
 /** Writes the version that the operation's state describes; see `writeValues`. */

@@ -1,7 +1,7 @@
 /** Checks that a certificate can be renewed now. */
 
 import { commandExample } from '../../../core/cards/message.ts';
-import { ChatelaineError } from '../../../core/errors.ts';
+import { amendError, ChatelaineError } from '../../../core/errors.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import type { Certificate, Issuer } from '../../../core/ports/certificates.ts';
 import { describeDuration } from '../../../core/time.ts';
@@ -20,14 +20,15 @@ const waitMs = 5 * 60_000;
  * it was requested very recently (issuers have rate limits), and not-rotatable if the issuer isn't ready.
  */
 export async function planRenewal(
-  { certificates, clock, settings, call }: RequestContext,
+  { certificates, clock, settings, call, askedAt }: RequestContext,
   certificate: Certificate,
   reason: string | undefined,
 ): Promise<RenewState> {
   assertNotBeingIssued(certificate);
   const last = await certificates.lastRequest(certificate, call);
-  const age = clock.now() - Date.parse(last?.requestedAt ?? '');
-  assertPauseIsOver(certificate, age, settings.pauseSeconds * 1000);
+  const requestedAt = Date.parse(last?.requestedAt ?? '');
+  const isRepeat = askedAt !== undefined && requestedAt > askedAt;
+  assertPauseIsOver(certificate, clock.now() - requestedAt, settings.pauseSeconds * 1000, isRepeat);
   assertIssuerReady(certificate, await certificates.issuers(call));
   const { namespace, name, secret, dnsNames, uid, revision, lastFailure } = certificate;
   return RenewState.parse({
@@ -53,12 +54,12 @@ function assertNotBeingIssued(certificate: Certificate): void {
   throw refusal(certificate, 'already-at-work', problem, next);
 }
 
-function assertPauseIsOver(certificate: Certificate, age: number, pauseMs: number): void {
+function assertPauseIsOver(certificate: Certificate, age: number, pauseMs: number, isRepeat: boolean): void {
   // Allow the renewal if the age is negative: the clocks disagree then, so the real age is unknown.
   if (!(age >= 0 && age < pauseMs)) return;
   const problem = `the certificate was last requested ${describeDuration(age)} ago, and the minimum interval between renewals is ${describeDuration(pauseMs)}`;
   const next = 'Wait before you try again, because certificate authorities rate-limit frequent requests.';
-  throw refusal(certificate, 'limit-reached', problem, next);
+  throw amendError(refusal(certificate, 'limit-reached', problem, next), { isRepeat });
 }
 
 type RefusalCode = 'already-at-work' | 'limit-reached' | 'not-rotatable';

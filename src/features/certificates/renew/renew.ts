@@ -10,6 +10,7 @@ import type { ResultFacts } from '../../../core/result/schema.ts';
 import { defineOperation, type RequestContext, type StepContext } from '../../../engine/operation.ts';
 import { stepObject } from '../../../engine/plan-steps.ts';
 import { start } from '../../../engine/start.ts';
+import { startUnlessRepeated } from '../../../workflows/rotation/repeat.ts';
 import type { RenewalOptions } from '../../../workflows/rotation/rotate-target.ts';
 import { renewCard } from './cards.ts';
 import { planRenewal } from './plan.ts';
@@ -32,8 +33,12 @@ export async function renewCertificate(
   }
   const state = await planRenewal(context, certificate, reason);
   const lock = { key: `certificate/${name}`, what: `renewing certificate ${name}` };
-  const card = await start(context, renew, state, [lock]);
-  return card === undefined ? {} : { operationCard: card };
+  return startUnlessRepeated(context, {
+    target: name,
+    rotatedAt: async () =>
+      Date.parse((await context.certificates.lastRequest(certificate, context.call))?.requestedAt ?? ''),
+    start: (check) => start({ ...context, ...check }, renew, state, [lock]),
+  });
 }
 
 /**
@@ -81,7 +86,7 @@ function ticketOf({ namespace, name, uid, revision, lastFailure }: RenewState): 
 async function awaitRenewal(context: StepContext<RenewState>): Promise<void> {
   const { state, certificates, call } = context;
   const ticket = ticketOf(state);
-  const progress = await certificates.awaitRenewed(ticket, context.within(state.waitMs));
+  const progress = await certificates.awaitRenewed(ticket, context.within(state.waitMs, 'renewal'));
   const open = progress.state === 'failed' || progress.state === 'late';
   const request = open ? await certificates.lastRequest(ticket.name, call).catch(() => undefined) : undefined;
   await context.save({ progress, why: request?.why });

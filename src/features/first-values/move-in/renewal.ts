@@ -19,7 +19,7 @@ export function lineId(id: string, renewals = 0): string {
 /** Returns a check for each poll, which makes no request while no spec changes. */
 export function watchSpecs(context: Context): () => Promise<void> {
   // A spec may have changed while no bot pod was watching.
-  let known = context.takenOver > 0 ? '' : editsOf(readersOf(context));
+  let known = context.isResumed ? '' : editsOf(readersOf(context));
   return async () => {
     const { from, entry, hasOrphan } = context.state;
     const readers = readersOf(context);

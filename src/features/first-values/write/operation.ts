@@ -99,8 +99,8 @@ async function writePaths(context: Context, { random, pendingValues }: Operation
     try {
       await writeVersion(part, await valuesOfPath(part.state, random, entered));
     } catch (error) {
-      pendingValues.finish(
-        context.id,
+      pendingValues.fail(
+        context,
         index === 0 ? failedWriteResult(part.state.write, error) : { state: 'unknown' },
       );
       throw error;

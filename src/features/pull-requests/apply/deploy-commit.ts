@@ -79,7 +79,7 @@ async function deploy(context: ApplyContext): Promise<StepProgress | 'withdrawn'
     waitsForResume: progress.proposal !== undefined,
     onDelay: (delay: ApplyDelay) => showDelay(context, delay),
   };
-  const outcome = await unlessWithdrawn(context, context.within(longMs), (call) =>
+  const outcome = await unlessWithdrawn(context, context.within(longMs, 'deployer'), (call) =>
     applyCommit(context, request, call),
   );
   if (outcome === 'withdrawn') return outcome;
@@ -130,12 +130,12 @@ async function awaitObject(
   await releasePath(context);
   const text = describeManualApply(why, object, commit);
   await saveApplied(context, { state: 'waiting', text });
-  const waitFor = (ms: number) =>
-    unlessWithdrawn(context, context.within(ms), (call) => waitForArrival(context, call));
-  let arrival = await waitFor(Math.min(timeoutMs, overdueMs));
+  const waitFor = (ms: number, name: string) =>
+    unlessWithdrawn(context, context.within(ms, name), (call) => waitForArrival(context, call));
+  let arrival = await waitFor(Math.min(timeoutMs, overdueMs), 'object');
   if (arrival === 'late' && timeoutMs > overdueMs) {
     await showDelay(context, overdueDelay(text));
-    arrival = await waitFor(timeoutMs - overdueMs);
+    arrival = await waitFor(timeoutMs - overdueMs, 'overdue object');
   }
   if (arrival === 'withdrawn') return arrival;
   if (arrival === 'seen') return { state: 'done', text: `the change from ${short} has reached the cluster` };

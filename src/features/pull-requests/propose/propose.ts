@@ -198,7 +198,7 @@ async function openPullRequest(context: StepContext<ProposeState>, gitops: Propo
   const request = { branch, title: text.title, body: text.body, labels: gitops.labels, reviewers };
   // Look for an existing pull request only on a retry. On Gitea, searching closed pull requests gets slower as the
   // repository's history grows.
-  let mayExist = context.takenOver > 0;
+  let mayExist = context.isResumed;
   const { number, url } = await retryWhileUnavailable(context.clock, call, async () => {
     // An earlier attempt may have opened a pull request that is now closed or merged. ProposalWatch handles that.
     const [existing] = mayExist ? await host.findProposals(branch, call) : [];

@@ -51,6 +51,6 @@ function requireSnapshots({ snapshots }: Pick<StepContext<TakeSnapshotState>, 's
 async function awaitJob(context: StepContext<TakeSnapshotState>): Promise<void> {
   const { job, waitMs } = context.state;
   if (job === undefined) return;
-  const outcome = await requireSnapshots(context).awaitEnd(job, context.within(waitMs));
+  const outcome = await requireSnapshots(context).awaitEnd(job, context.within(waitMs, 'snapshot'));
   await context.save({ outcome });
 }

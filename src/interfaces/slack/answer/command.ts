@@ -52,6 +52,7 @@ export async function answerLine(
     // split may contain one too.
     const refusal = pastedKeyRefusal(line);
     if (refusal !== undefined) return replyPrivately(context, interaction, refusal);
+    const askedAt = context.clock.now();
     const actor = await checkMember(context, interaction);
     const split = splitMarkup(line, interaction.isButton ? maxUnpackedBytes : undefined);
     if ('refusal' in split) throw split.refusal;
@@ -65,7 +66,12 @@ export async function answerLine(
     else if (interaction.lateSince !== undefined)
       await offerToRun(context, interaction, parsed, interaction.lateSince);
     else
-      await runCommand(context, interaction, interaction.isButton ? asButtonRequest(parsed) : parsed, actor);
+      await runCommand(
+        context,
+        { ...interaction, askedAt },
+        interaction.isButton ? asButtonRequest(parsed) : parsed,
+        actor,
+      );
   });
 }
 

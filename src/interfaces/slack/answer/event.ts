@@ -48,6 +48,7 @@ async function answerMessage(
     deliveryId,
     lateSince: sentAtIfLate(context.clock, ts),
     acknowledger: {
+      accept: () => true,
       // The command runs even if the acknowledgement fails: the user sees no failure, and redeliveries are dropped.
       acknowledge: () => acknowledger.acknowledge().then(() => true),
       recordAnswer(card) {

@@ -20,9 +20,9 @@ export function fitsAcknowledgement(body: unknown): boolean {
 export type AcknowledgementOutcome = Promise<{ readonly body: Acknowledgement | undefined } | undefined>;
 
 /**
- * Sends the acknowledgement that Slack expects within three seconds. It is sent after the request is stored, so that
- * another bot pod can answer if this one dies. If storing takes too long, the request is refused, because nobody would
- * learn its outcome if this pod died. It then only runs if it was stored and the response was lost.
+ * Sends the acknowledgement that Slack expects within three seconds. If possible, it is sent after the request is
+ * saved, so that another bot pod can answer if this one dies. A request is only refused as too slow while it is certain
+ * not to run.
  */
 export class Acknowledger {
   readonly #send: (body?: Acknowledgement) => Promise<void>;
@@ -30,6 +30,7 @@ export class Acknowledger {
   #acknowledged: Promise<boolean> | undefined;
   #answer: Card | undefined;
   #isRefused = false;
+  #isAccepted = false;
   readonly #outcome = Promise.withResolvers<Awaited<AcknowledgementOutcome>>();
 
   /**
@@ -56,6 +57,15 @@ export class Acknowledger {
     return this.#acknowledged;
   }
 
+  /**
+   * Rules out a refusal as too slow. Call it before saving the request, because any bot pod may run a saved request.
+   * Returns false if it was already refused.
+   */
+  accept(): boolean {
+    this.#isAccepted = !this.#isRefused;
+    return this.#isAccepted;
+  }
+
   /** Resolves once the request is acknowledged or refused. */
   get outcome(): AcknowledgementOutcome {
     return this.#outcome.promise;
@@ -78,13 +88,14 @@ export class Acknowledger {
   }
 
   /**
-   * Refuses the request as too slow, unless it is already acknowledged. If an answer is being sent, that answer is
-   * shown instead.
+   * Refuses the request as too slow, unless it is already accepted or acknowledged. If an answer is being sent, that
+   * answer is shown instead.
    */
   async refuse(tooSlow: Card): Promise<void> {
     const canCarry = (card: Card): boolean =>
       this.#render !== undefined && fitsAcknowledgement(this.#render(card));
-    if (this.#acknowledged !== undefined || (this.#answer !== undefined && !canCarry(this.#answer))) {
+    const needsNoCard = this.#answer === undefined ? this.#isAccepted : !canCarry(this.#answer);
+    if (this.#acknowledged !== undefined || needsNoCard) {
       await this.acknowledge();
       return;
     }

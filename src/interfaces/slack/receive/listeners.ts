@@ -59,7 +59,7 @@ interface HandleOptions {
  */
 const acknowledgeWithinMs = 2_300;
 
-/** Registers the listeners. Each request is acknowledged once it is stored, or refused in time. */
+/** Registers the listeners. Each request is acknowledged or refused in time. */
 export function listen(app: App, options: ListenOptions): void {
   const { slackContext } = options;
   const { clock, log } = slackContext;
@@ -156,7 +156,7 @@ export function listen(app: App, options: ListenOptions): void {
   });
 }
 
-/** The request was not stored in time, so no part of it may run. */
+/** The bot hasn't begun to save the request, and now never will. */
 const tooSlowCard: Card = {
   state: 'failure',
   title: 'Slack or the cluster is responding too slowly',

@@ -78,7 +78,7 @@ const maxConcurrentPlans = 8;
 
 /** Decides what happens to each value in the scopes. Changes nothing. */
 export async function planBatch(context: RequestContext, request: BatchRequest): Promise<BatchPlan> {
-  const { scopes, isLeak, reason, location, before } = request;
+  const { scopes, isLeak, reason, location } = request;
   const { selections, others, unmanaged } = await findInScopes(context, request);
   const scope = scopes.join(', ');
   const size = selections.reduce((sum, { paths, roles }) => sum + paths.size + roles.length, 0);
@@ -110,7 +110,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     left: manual.map(({ cause: _cause, origin: _origin, ...step }) => step),
     ...(others.length > 0 && { others }),
     ...(isLeak && manualPathsField(plans)),
-    since: startOf(before, context.clock.now()),
+    since: startOf(request, context),
     settings: { ...context.settings },
   };
   if (!hasRoomToGrow(state))
@@ -427,7 +427,10 @@ async function planOrExplain(
   }
 }
 
-/** A leak that was recorded with a future date would hide the next report for the same key. */
-function startOf(before: string | undefined, now: number): string {
+/** Returns the time after which a rotation makes another one unnecessary. */
+function startOf({ before, isLeak }: BatchRequest, { askedAt, clock }: RequestContext): string {
+  // A key that was rotated while the request was being saved isn't rotated again, unless it has leaked.
+  const now = isLeak || askedAt === undefined ? clock.now() : askedAt;
+  // A leak that was recorded with a future date would hide the next report for the same key.
   return before !== undefined && Date.parse(before) < now ? before : new Date(now).toISOString();
 }

@@ -31,7 +31,7 @@ import { issuerEntriesAt } from '../../../keys/selection/issuer-entries.ts';
 import { type Cleared, generate, type Recipe } from '../../../keys/values/generate.ts';
 import { describeCredentials } from '../kinds/batch-reasons.ts';
 import { type BatchResult, defineRotation, unverifiedResult, withReasons } from '../kinds/definition.ts';
-import { checkRotatePermission, finishVersionInBatch } from '../kinds/kv.ts';
+import { checkRotatePermission, finishVersionInBatch, keysRotatedAt } from '../kinds/kv.ts';
 import { planCredentialRotation } from './plan.ts';
 import { CredentialRotationState } from './state.ts';
 
@@ -42,6 +42,7 @@ export const credentialRotation = defineRotation({
     paths.length === 1 && issuerEntriesAt(ports, paths[0], keys).length > 0,
   plan: planCredentialRotation,
   locks: ({ path }) => [path],
+  rotatedAt: keysRotatedAt,
   kvState: (state) => state,
   sharedInBatch: ({ credentials = [] }) => credentials.map(({ issuer }) => `Issuer ${issuer}`),
   finishInBatch,

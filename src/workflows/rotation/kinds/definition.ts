@@ -65,6 +65,8 @@ export const RecipeOptions = z.strictObject({
 
 export type RecipeOptions = z.infer<typeof RecipeOptions>;
 
+export type VaultReader = Pick<PlanContext, 'vault' | 'call'>;
+
 export interface RotationDefinition<Schema extends z.ZodObject> {
   /**
    * The operation without its card. kinds.ts adds the card, so that the code for the steps doesn't depend on the
@@ -77,6 +79,8 @@ export interface RotationDefinition<Schema extends z.ZodObject> {
   plan(context: PlanContext, request: RotationRequest): Promise<z.infer<Schema>>;
   /** The Vault paths that no other operation may change while this one runs. */
   locks(state: z.infer<Schema>): readonly string[];
+  /** Reads when all that the rotation would replace was last rotated. Absent if nothing records that. */
+  rotatedAt?(context: VaultReader, state: z.infer<Schema>): Promise<number | undefined>;
   /**
    * Names what the rotation affects apart from its locks and its delivery. Rotations that share a name don't run at the
    * same time in a batch.

@@ -7,6 +7,7 @@ import { stepsOfDelivery } from '../../../changes/delivery/plan-steps.ts';
 import { otherHoldersOf } from '../../../changes/delivery/reach.ts';
 import { recheckDelivery } from '../../../changes/delivery/recheck-delivery.ts';
 import { formatWorkload } from '../../../changes/delivery/state.ts';
+import { readMetadataIfAny } from '../../../changes/holders/read-path.ts';
 import {
   type DeletionContext,
   deleteAndConfirm,
@@ -32,6 +33,7 @@ import type { StepContext } from '../../../engine/operation.ts';
 import { singlePath } from '../../../engine/permissions/visible-secrets.ts';
 import { cautionsOf, type KeyAnswer } from '../../../keys/answer/answer.ts';
 import { describeKeyReason } from '../../../keys/answer/reason.ts';
+import { lastRotationOf } from '../../../keys/metadata/dates.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { locationsPatch, readLocations } from '../../../keys/metadata/locations.ts';
 import { recipesPatch } from '../../../keys/metadata/recipes.ts';
@@ -43,6 +45,7 @@ import {
   type RotationRequest,
   requesterVisibility,
   unverifiedResult,
+  type VaultReader,
   withReasons,
 } from './definition.ts';
 import { choosesFormat, keysToGenerate } from './kv-recipes.ts';
@@ -54,6 +57,7 @@ export const kvRotation = defineRotation({
   applies: () => true,
   plan: planKvRotation,
   locks: ({ path }) => [path],
+  rotatedAt: keysRotatedAt,
   kvState: (state) => state,
   finishInBatch: finishVersionInBatch,
   operation: {
@@ -85,6 +89,15 @@ export const kvRotation = defineRotation({
     steps: versionSteps({ name: 'write', action: 'rotate', run: write }, metadataOfRotation),
   },
 });
+
+/** Returns the last rotation of the key that was rotated longest ago. One that was undone counts too. */
+export async function keysRotatedAt(
+  { vault, call }: VaultReader,
+  { path, properties: keys }: Pick<VersionState, 'path' | 'properties'>,
+): Promise<number | undefined> {
+  const metadata = await readMetadataIfAny(vault, path, call);
+  return metadata && Math.min(...keys.map(({ name }) => lastRotationOf(metadata, name)));
+}
 
 /** One grant has to cover both the secret's namespace and the path. */
 export function checkRotatePermission({

@@ -106,6 +106,8 @@ export const staticRoleRotation = defineRotation({
   applies: isStaticRoleRequested,
   plan: planStaticRoleRotation,
   locks: ({ role }) => [credentialsPath(role)],
+  rotatedAt: async ({ vault, call }, { role }) =>
+    Date.parse((await vault.staticRole(role, call)).lastRotation),
   sharedInBatch: sharedByRole,
   roleState: (state) => state,
   // Unlike with KV, there are no old versions to delete after a leak: the database already refuses the old password.

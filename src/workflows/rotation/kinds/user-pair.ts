@@ -26,6 +26,7 @@ import type { ResultFacts } from '../../../core/result/schema.ts';
 import { noteUnusedFlags } from '../../../core/unused-flags.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import { storedAs } from '../../../engine/records/stored-names.ts';
+import { readSwitchRecord } from '../../../keys/metadata/user-pairs.ts';
 import { checkRoleOptions, defineRotation, type RotationRequest, unverifiedResult } from './definition.ts';
 import {
   isRoleUnchanged,
@@ -131,6 +132,8 @@ export const userPairRotation = defineRotation({
   applies: isSwitchRequested,
   plan: planSwitch,
   locks: ({ role, old }) => [credentialsPath(role), credentialsPath(old.role)],
+  rotatedAt: async ({ vault, call }, { path }) =>
+    Date.parse(readSwitchRecord(await vault.metadata(path, call))?.at ?? ''),
   sharedInBatch: sharedByRole,
   // After a verified switch, no app uses the old login. `repeat` makes the batch plan the item again, and so rotate
   // the old login's password as an ordinary static role.

@@ -7,9 +7,11 @@ import type { RequestContext } from '../../../engine/operation.ts';
 import { start } from '../../../engine/start.ts';
 import { isCausedBy } from '../../../keys/refusals/refusal.ts';
 import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
+import { kindNamed } from '../kinds/kinds.ts';
+import { startUnlessRepeated } from '../repeat.ts';
 import { planStage, stageLocks } from './plan.ts';
 import { staged } from './staged.ts';
-import type { StagedRequest, StageWork } from './state.ts';
+import { type StagedRequest, type StageWork, stateOfWork } from './state.ts';
 
 export interface StagedContext extends RequestContext {
   inView(view: ViewName): RequestContext;
@@ -63,7 +65,11 @@ export async function startStaged(
     plans[index] ? { ...plans[index], target, view } : [],
   );
   const locks = stageLocks(context.vault, first.target, work);
-  return { operationCard: await start({ ...context, outline: { parts } }, staged, state, locks) };
+  return startUnlessRepeated(context, {
+    target: first.name,
+    rotatedAt: () => kindNamed(work.kind)?.rotatedAt?.(context, stateOfWork(work)),
+    start: (check) => start({ ...context, ...check, outline: { parts } }, staged, state, locks),
+  });
 }
 
 /**

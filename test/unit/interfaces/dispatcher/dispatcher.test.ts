@@ -282,7 +282,7 @@ describe('the audit record', () => {
     const harness = openHarness();
     harness.vault.fails.set('metadata', Object.assign(new TypeError(canary), { code: 'ECONNRESET' }));
     const card = await harness.ask('secret rotate media/jellyfin');
-    expect(card.title).toBe('Can’t tell whether `/secret rotate` succeeded');
+    expect(card.title).toBe('Can’t tell whether `/secret rotate` succeeded for media/jellyfin');
     expect(plainText(card.lines?.[0] ?? '')).toContain('Chatelaine hit an internal error.');
     expect(harness.log.at(-1)).toMatchObject({
       level: 'error',

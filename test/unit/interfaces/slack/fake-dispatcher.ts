@@ -91,6 +91,7 @@ export function fakeDispatcher(): FakeDispatcher {
       signal: new AbortController().signal,
       keepAnswer: async () => undefined,
       close: async () => undefined,
+      reclaim: async () => undefined,
     }),
     refuse: async () => true,
     resume: async () => ({}),

@@ -81,7 +81,7 @@ async function checkExternalSecret(context: ApplyContext, cluster: ClusterName):
   };
   const label = formatObjectName(name);
   const next = `Once that cluster has applied the commit, check the result with ${commandExample('secret status', { target: label })}`;
-  const arrival = await waitForArrival(context, context.within(state.syncMs), name);
+  const arrival = await waitForArrival(context, context.within(state.syncMs, label), name);
   if (arrival === 'late') return unverified(cluster, `it hasn’t been deployed there yet. ${next}`);
   if (arrival === 'invisible')
     return unverified(cluster, `${label} doesn’t show whether it has the change. ${next}`);

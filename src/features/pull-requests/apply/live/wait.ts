@@ -54,7 +54,7 @@ export async function waitForObject(context: ApplyContext): Promise<void> {
   const { checkLive, ifLate = 'has not appeared in the cluster' } = liveCheckOf(context.state);
   const label = `${object.kind} ${formatObjectName(object)}`;
   await saveLive(context, { state: 'working', text: `waiting for ${label}` });
-  const call = context.within(Math.max(syncMs, 60_000) + settleMs);
+  const call = context.within(Math.max(syncMs, 60_000) + settleMs, label);
   const result = await pollUntilSeen(context, call, () => checkLive(context, call));
   await (result === undefined
     ? saveLive(context, { state: 'failed', text: `${label} ${ifLate}` })

@@ -1,0 +1,52 @@
+/** Saves a request from Slack, and tells the requester if that takes long. */
+
+import { waitAtMost } from '../../core/async/promises.ts';
+import type { Card } from '../../core/cards/card.ts';
+import { describeUnknown } from '../../core/errors.ts';
+import { requestIdOf } from '../dispatcher/dispatcher.ts';
+import type { DispatchRequest } from '../dispatcher/dispatcher-interface.ts';
+import type { Interaction, SlackContext } from './context.ts';
+
+/** Slack waits three seconds for an acknowledgement, and the membership check has used some of that. */
+const slowSaveMs = 1_000;
+
+/**
+ * If `saving` takes long, acknowledges the request and shows a message until it ends. A form stays open for at least
+ * `formMs`, because acknowledging closes it. Never throws.
+ */
+export async function reportSlowSave(
+  context: SlackContext,
+  { acknowledger }: Interaction,
+  request: DispatchRequest,
+  { saving, formMs }: { readonly saving: Promise<unknown>; readonly formMs: number },
+): Promise<void> {
+  const ended = Promise.allSettled([saving]);
+  if ((await waitAtMost(context.clock, Math.max(slowSaveMs, formMs), ended)) !== undefined) return;
+  if (!(await acknowledger.acknowledge())) return;
+  const call = { signal: context.signal, requestId: requestIdOf(request.deliveryId) };
+  try {
+    // A private reply can't be removed, so this is posted where the operation's card will be.
+    const shown = await context.cards.show(request.replyTo, notSavedCard(request), call);
+    await ended;
+    await context.cards.remove(shown, call);
+  } catch (error) {
+    const fields = { requestId: call.requestId, reason: describeUnknown(error) };
+    context.log.info(fields, 'message about a slow save not posted or not removed');
+  }
+}
+
+/** It names no secret, because the channel sees it before any permission is checked. */
+function notSavedCard({ command, actor }: DispatchRequest): Card {
+  return {
+    state: 'working',
+    title: 'Saving the request',
+    lines: [
+      [
+        'The API server is slow, so the request from ',
+        { person: actor },
+        ' isn’t saved yet. Chatelaine keeps trying for a minute. Only send it again if this message is still here after that.',
+      ],
+      ...(command.whileUnsaved === undefined ? [] : [command.whileUnsaved]),
+    ],
+  };
+}

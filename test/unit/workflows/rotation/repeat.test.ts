@@ -1,0 +1,82 @@
+import { describe, expect, test } from 'vitest';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
+import { FakeWorker } from '../../../support/fake-worker.ts';
+import { admin, clock, type Harness, openHarness, shownText } from '../../../support/harness.ts';
+import { addUsersInTurn } from '../../../support/users-in-turn.ts';
+
+function open(pauseSeconds = 0): Harness {
+  const harness = openHarness({ worker: new FakeWorker(), settings: { pauseSeconds } });
+  addUsersInTurn(harness);
+  const role = { mount: 'database', name: 'wiki' };
+  harness.cluster.add(externalSecret('home/wiki', [], { staticRoles: [role] }));
+  harness.cluster.run(workload('home/wiki'));
+  return harness;
+}
+
+/** Returns a function that runs a request from Slack, which arrived a moment ago. */
+function arrive({ read, dispatcher }: Harness, line: string) {
+  const askedAt = clock.now() - 2000;
+  const { command, rawArgs } = read(line);
+  const request = { command, rawArgs, actor: admin, replyTo: { surface: 'test' }, deliveryId: line, askedAt };
+  return async () => {
+    const { card, operationCard } = await dispatcher.run({
+      ...request,
+      signal: new AbortController().signal,
+    });
+    return card ?? operationCard;
+  };
+}
+
+const changesOf = ({ vault }: Harness) => structuredClone([vault.secrets, vault.rotations, vault.writes]);
+
+describe.each([
+  ['a key', 'media/jellyfin api-key'],
+  ['a static role', 'home/wiki'],
+  ['a pair of database users', 'home/wallabag'],
+])('a rotation of %s', (_kind, target) => {
+  test.each([0, 60])(
+    'stops without alarm if another has run since it arrived (pause: %i s)',
+    async (pause) => {
+      const harness = open(pause);
+      const run = arrive(harness, `secret rotate ${target}`);
+      expect((await harness.ask(`secret rotate ${target}`)).state).toBe('success');
+      const before = changesOf(harness);
+      const card = await run();
+      expect(card.state === 'info' || card.isQuiet, shownText(card)).toBe(true);
+      expect(changesOf(harness)).toEqual(before);
+    },
+  );
+
+  test('runs if no other has', async () => {
+    expect((await arrive(open(), `secret rotate ${target}`)()).state).toBe('success');
+  });
+});
+
+test('a certificate isn’t renewed again if it was requested after the command arrived', async () => {
+  const harness = open();
+  const ready = { status: 'True', reason: 'ACMEAccountRegistered', message: '' };
+  harness.certificates.known.push({
+    kind: 'ClusterIssuer',
+    group: 'cert-manager.io',
+    name: 'letsencrypt',
+    ready,
+  });
+  const run = arrive(harness, 'secret rotate media/web');
+  harness.certificates.requestedAt = new Date(clock.now()).toISOString();
+  expect((await run()).title).toBe('media/web was not rotated again');
+  expect(harness.certificates.renewed).toEqual([]);
+});
+
+test.each([
+  ['a bulk rotation skips', 'secret rotate media/jelly* --confirm', 0],
+  ['a leak replaces', 'secret leaked media/jellyfin api-key --confirm', 1],
+])('%s a key that was rotated after the request arrived', async (_what, line, versions) => {
+  const harness = open();
+  const version = () => harness.vault.store.entry('media/jellyfin').current;
+  const run = arrive(harness, line);
+  await harness.ask('secret rotate media/jellyfin');
+  const before = version();
+  const card = await run();
+  expect(version() - before, shownText(card)).toBe(versions);
+  expect(card.state).not.toBe('failure');
+});

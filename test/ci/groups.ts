@@ -76,6 +76,14 @@ export const groups: Readonly<Record<string, Group>> = {
     changes: ['src/{core/async,engine}/**', 'src/{app/watchers/*,features/tasks}.ts', 'test/load/storm/*.ts'],
     tests: ['load/storm/*', 'real/{leader-change,shared-cluster/all}'],
   },
+  stalls: {
+    changes: [
+      'src/{core/async,engine,workflows/{freeze,gate,lost-data,rollback}}/**',
+      'src/changes/{delivery,entry,operations,verdict,write}/**',
+      'src/{adapters/clients/kubernetes/**,interfaces/slack/{receive/**,run-command.ts}}',
+    ],
+    tests: ['scenarios/slow/stalls'],
+  },
   alerts: {
     changes: [
       'src/{adapters/vault,features/alerts,workflows/{health,lost-data}}/**',

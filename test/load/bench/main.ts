@@ -24,6 +24,7 @@ import { measureParsers } from './measure-parsers.ts';
 import { measurePods } from './measure-pods.ts';
 import { measureReadOnly } from './measure-read-only.ts';
 import { measureRotation } from './measure-rotation.ts';
+import { measureSlowDisk } from './measure-slow-disk.ts';
 import { measureStart } from './measure-start.ts';
 import { compareWithPublished, readPublishedPage } from './published.ts';
 import { measureDetection } from './real/detect.ts';
@@ -61,6 +62,7 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
     }),
   'instant-rotation': () =>
     measureRotation({ name: 'instant sync', reconcileMs: 1, rolloutMs: 1, rounds: 40 }),
+  'slow-disk': () => measureSlowDisk(bundle()),
   conventions: measureConventions,
   'first-use': measureFirstUse,
   discovery: measureDiscovery,

@@ -1,5 +1,5 @@
 /**
- * `npm run test:takeover -- DIRECTORY`: kills a bot during a job, and checks that a bot of another release finishes it.
+ * `npm run test:takeover -- DIRECTORY`: kills or holds up a bot during a job, next to a bot of another release.
  * DIRECTORY is a checkout of that release with its node_modules. Both directions are tested.
  */
 
@@ -8,13 +8,14 @@ import { buildBundle } from '../../load/bench/build-bundle.ts';
 import { proposalTakeover } from './takeover/proposal.ts';
 import { rotationTakeovers } from './takeover/rotation.ts';
 import { sealTakeover } from './takeover/seal.ts';
+import { stallTakeovers } from './takeover/stall.ts';
 
 const [checkout] = process.argv.slice(2);
 assert(checkout !== undefined, 'usage: npm run test:takeover -- DIRECTORY');
 const [ours, theirs] = [buildBundle(), buildBundle(checkout)];
-for (const { job, run } of [...rotationTakeovers, proposalTakeover, sealTakeover]) {
+for (const { job, run } of [...rotationTakeovers, ...stallTakeovers, proposalTakeover, sealTakeover]) {
   await run(theirs, ours);
-  process.stdout.write(`This checkout took over ${job}.\n`);
+  process.stdout.write(`Passed: ${job}, started by the other release.\n`);
   await run(ours, theirs);
-  process.stdout.write(`The other release took over ${job}.\n`);
+  process.stdout.write(`Passed: ${job}, started by this checkout.\n`);
 }

@@ -1,8 +1,12 @@
 /** What the takeover tests share: their settings, the second bot, and what the bots leave behind. */
 
+import { readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { parseDocument } from 'yaml';
+import { freePort } from '../../../../playground/free-port.ts';
 import type { World } from '../../../../playground/world.ts';
 import { commonOptions } from '../../../load/bench/common-options.ts';
-import { startChild } from '../../../load/bench/start-child.ts';
+import { startChild, untilReady } from '../../../load/bench/start-child.ts';
 import type { BenchOptions } from '../../../load/bench/with-bot.ts';
 import { hasRecord, recordOf, roleOf } from '../support/leases.ts';
 
@@ -22,13 +26,20 @@ export function takeoverOptions(configuration: object = {}): BenchOptions {
   };
 }
 
+/** Calls `watch` once the bot is ready. It gets its own port, because the first bot may still be running. */
 export async function withSecondBot(
   bundle: string,
   { config, env }: World,
   watch: () => Promise<unknown>,
 ): Promise<void> {
-  const bot = startChild([bundle, '--config', config], { env });
+  const port = await freePort();
+  const ownConfig = join(dirname(config), 'second-bot.yaml');
+  const document = parseDocument(readFileSync(config, 'utf8'));
+  document.setIn(['web', 'port'], port);
+  writeFileSync(ownConfig, document.toString());
+  const bot = startChild([bundle, '--config', ownConfig], { env });
   try {
+    await untilReady(port, bot, takeoverTimeoutMs);
     await watch();
   } finally {
     await bot.stop();

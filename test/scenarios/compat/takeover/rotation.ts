@@ -10,7 +10,7 @@ import { withBot } from '../../../load/bench/with-bot.ts';
 import { waitFor } from '../../../support/until.ts';
 import { type Takeover, takeoverOptions, takeoverTimeoutMs, withSecondBot } from './bots.ts';
 
-const app = appName(0);
+export const app = appName(0);
 
 type Match = (request: Received) => boolean;
 
@@ -18,14 +18,15 @@ function patchOf(part: string): Match {
   return ({ method, url }) => method === 'PATCH' && url.includes(`${part}/${app}`) && !url.includes('dryRun');
 }
 
-const isWrite = patchOf('/data/bench');
-const isRestart = patchOf('bench/deployments');
+export const isWrite = patchOf('/data/bench');
+export const isSync = patchOf('bench/externalsecrets');
+export const isRestart = patchOf('bench/deployments');
 
 /** The first bot dies after the server has handled this request, and before the answer arrives. */
 const crashPoints: readonly { readonly name: string; readonly isLast: Match; readonly ends: string }[] = [
   // Without Vault's answer, no bot can tell who wrote the version.
   { name: 'the write', isLast: isWrite, ends: 'warning' },
-  { name: 'the sync', isLast: patchOf('bench/externalsecrets'), ends: 'success' },
+  { name: 'the sync', isLast: isSync, ends: 'success' },
   { name: 'the restart', isLast: isRestart, ends: 'success' },
 ];
 

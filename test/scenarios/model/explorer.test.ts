@@ -151,6 +151,19 @@ const hardStates = [
   'access-key-refused: secret leaked apps/web --confirm --revoke-first; secret rotate apps/web secret --confirm (the app crashes with new values)',
 ];
 
+/** The first two have an entered value, an undo and a batch's locks. */
+const delayedCommands = [
+  ['plain-token', 'secret set apps/web token (working value, the app crashes with new values)'],
+  ['plain-generated', 'secret leaked apps/web --confirm'],
+  ['plain-generated', 'secret rotate apps/web password --confirm (the app crashes with new values)'],
+  ['plain-generated', 'secret sync apps/web --restart'],
+  ['plain-database', 'secret leaked apps/web --confirm'],
+  ['plain-database', 'secret rotate apps/web password --confirm (the operator stops)'],
+  ['app', 'secret rotate apps/web password --confirm'],
+  ['app', 'secret set apps/web password (working value)'],
+  ['access-key', 'secret leaked apps/web --confirm'],
+] as const;
+
 function explore(...flags: string[]): Promise<{ readonly hasPassed: boolean; readonly output: string }> {
   const words = [
     ...process.execArgv.filter((flag) => flag.startsWith('--max-')),
@@ -172,6 +185,16 @@ test.concurrent.each([
   expect(hasPassed, output).toBe(true);
   expect(output).toContain(`of length ${depth})`);
 });
+
+test.each(sample(delayedCommands, (_, index) => index < 2))(
+  'no stall or pause breaks a rule in %s: %s',
+  async (world, move) => {
+    const flags = ['--worlds', world, '--start', move, '--depth', '1', '--minutes', '0', '--delays'];
+    const { hasPassed, output } = await explore(...flags);
+    expect(hasPassed, output).toBe(true);
+    expect(Number(/(\d+) sequences/.exec(output)?.[1])).toBeGreaterThan(50);
+  },
+);
 
 test('other sequences that endanger the only working value break no rule', async () => {
   const { hasPassed, output } = await explore(...longer.flatMap((moves) => ['--replay', moves.join('; ')]));

@@ -32,6 +32,7 @@ import type { FakeVault } from '../../../support/fake-vault.ts';
 import { admin, grant, keepingSurface, shell } from '../../../support/harness.ts';
 import { recordsIn } from '../../../support/records.ts';
 import type { AppCluster } from './cluster.ts';
+import { type DelayedCalls, leaseSeconds, type PodName, type PortName } from './delays.ts';
 import type { Installation } from './installation.ts';
 import type { Jobs } from './jobs.ts';
 import { clock } from './time.ts';
@@ -50,6 +51,8 @@ export interface Surroundings {
   readonly input: string;
   /** What the bot has logged as errors. */
   readonly errors: string[];
+  /** Set if two pods run side by side, with the shipped lease. */
+  readonly calls: DelayedCalls | undefined;
 }
 
 /** The waits are short, because polling takes real time too. */
@@ -62,6 +65,9 @@ const settings = {
   watchSeconds: 0,
 };
 
+/** The shipped defaults. A shorter wait would end during a stall. */
+const delayedSettings = { ...settings, syncSeconds: 60, rolloutSeconds: 300 };
+
 const grants = [grant(0, '@platform-admins', permissionNames, ['*'])];
 const hours = { from: 0, to: 24, zone: 'UTC' };
 const replyTo = { surface: 'test' };
@@ -69,10 +75,11 @@ const never = new Promise<never>(() => undefined);
 
 export type Bot = ReturnType<typeof startBot>;
 
-export function startBot(around: Surroundings, role: 'first' | 'successor') {
+export function startBot(around: Surroundings, role: PodName) {
   let isDead = false;
-  const mortal = <T extends object>(port: T): T =>
-    intercept(port, async (_method, _given, work) => {
+  const limits = around.calls ? delayedSettings : settings;
+  const mortal = <T extends object>(name: PortName, port: T): T =>
+    intercept(around.calls?.through(role, name, port) ?? port, async (_method, _given, work) => {
       const answer = isDead ? never : await work();
       return isDead ? never : answer;
     });
@@ -80,10 +87,10 @@ export function startBot(around: Surroundings, role: 'first' | 'successor') {
     ...silentLog,
     error: (fields, message) => void around.errors.push(`${message}: ${JSON.stringify(fields)}`),
   };
-  const vault = mortal(around.vault);
-  const ports = { ...clusterPorts(mortal(around.cluster)), deployer: new FakeFlux() };
+  const vault = mortal('vault', around.vault);
+  const ports = { ...clusterPorts(mortal('cluster', around.cluster)), deployer: new FakeFlux() };
   const jobContext = {
-    api: mortal(around.jobs.api),
+    api: mortal('jobs', around.jobs.api),
     clock,
     cronJob: objectName('chatelaine-worker/worker'),
     purpose: 'worker',
@@ -98,27 +105,27 @@ export function startBot(around: Surroundings, role: 'first' | 'successor') {
     permissions: permissionsFrom(grants, ports),
     worker: hasWorker ? createWorker(jobContext, { ...around.installation.target, vault }) : undefined,
   };
-  const records = recordsIn(mortal(around.leases), { clock, log });
+  const records = recordsIn(mortal('leases', around.leases), { clock, log });
   const pendingValues = new PendingValues();
   const engine = startEngine({
     ports: own,
     records,
     clock,
     log,
-    surface: mortal(keepingSurface(around)),
+    surface: mortal('surface', keepingSurface(around)),
     ...operationKinds({
       pendingValues,
       random: randomBytes,
       gitops: undefined,
       schedule: { hours, mention: [] },
-      rollback: { hasWorker, isAutomatic: true, settings },
+      rollback: { hasWorker, isAutomatic: true, settings: limits },
     }),
     owner: role,
-    leaseSeconds: 60,
-    takesOver: role === 'successor',
+    leaseSeconds: around.calls ? leaseSeconds : 60,
+    takesOver: role === 'successor' || around.calls !== undefined,
   });
   const { operations } = engine;
-  const shared = { ...engine, settings: { ...settings, ...around.installation.limits } };
+  const shared = { ...engine, settings: { ...limits, ...around.installation.limits } };
   const dispatcher = createDispatcher({
     ...shared,
     commands,

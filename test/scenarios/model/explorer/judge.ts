@@ -24,7 +24,7 @@ import { isUnchecked, type Key, path } from './worlds.ts';
 
 export interface Violation {
   /** 0 stands for an internal error, work that never ends, or a healthy change that fails. */
-  readonly rule: 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9;
+  readonly rule: 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11;
   readonly kind: string;
   /** The value that it is about, or the error. */
   readonly about: string;
@@ -43,6 +43,7 @@ export function judge(played: Played): Violation[] {
     ...healthyChangeSucceeds(played),
     ...freezeHolds(played),
     ...played.refusedOffers,
+    ...played.overlaps,
     ...outageIsNoRefusal(played),
     ...[...played.messages, played.report ?? []].flat().flatMap((card) => findRepetition(card)),
     ...[played.todo ?? [], played.status ?? []].flat().flatMap((card) => findRepetition(card, true)),
@@ -568,6 +569,9 @@ function loginsAreFew({ logins, move }: Played, { name, issuer, idKey }: Key): V
     : [];
 }
 
+const isAuthorUnknown = ({ vault }: State): boolean =>
+  vault.custom?.['chatelaine-versions']?.includes(`v${vault.current}=?|`) === true;
+
 /** A bot that never finished anything would keep the four rules. */
 function healthyChangeSucceeds(played: Played): Violation[] {
   const { world, before, move, todo } = played;
@@ -577,6 +581,8 @@ function healthyChangeSucceeds(played: Played): Violation[] {
   if (!world.isHealthy || before.moves > 0 || move.type !== 'command') return [];
   // A bot that is killed at its write can't know that the write was its own.
   if (['crash', 'down', 'operator-down', 'frozen', 'kill-at-write'].includes(move.fault ?? '')) return [];
+  // Neither can a pod that takes over before Vault's answer is saved.
+  if (played.wasTakenOver && isAuthorUnknown(played.after)) return [];
   const namesKey = hasWord(played, ...world.keys.map(({ name }) => name));
   const isChange = isCommand(played, 'leaked') || (isCommand(played, 'rotate') && namesKey);
   if (!isChange || hasWord(played, '--no-restart')) return [];

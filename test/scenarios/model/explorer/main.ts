@@ -16,6 +16,7 @@ const { values: options } = parseArgs({
     'max-depth': { type: 'string', default: '6' },
     minutes: { type: 'string', default: '20' },
     user: { type: 'boolean', default: false },
+    delays: { type: 'boolean', default: false },
     all: { type: 'boolean', default: false },
     replay: { type: 'string', multiple: true },
   },
@@ -43,7 +44,8 @@ function printGroup(group: readonly Finding[]): void {
   console.log(`\nRule ${rule}: ${kind} (${group.length} times, in ${[...byWorld.keys()].join(', ')})`);
   const byEnding = Map.groupBy(
     sorted,
-    ({ world, moves }) => `${world} ${moves.at(-1)?.split(' ', 2).join()}`,
+    ({ world, moves }) =>
+      `${world} ${moves.at(-1)?.split(' ', 2).join()} ${moves.at(-1)?.match(/\[.*/)?.[0]}`,
   );
   const shown = options.all ? [...byEnding.values()].map(([first]) => first!) : sorted.slice(0, 1);
   for (const { world, moves, about } of shown)
@@ -59,6 +61,7 @@ async function explore(): Promise<boolean> {
     maxDepth: numberIn('max-depth'),
     budgetMs: numberIn('minutes') * 60_000,
     hasUser: options.user,
+    hasDelays: options.delays,
   });
   const groups = Map.groupBy(findings, ({ rule, kind }) => `${rule} ${kind}`);
   for (const name of [...groups.keys()].toSorted()) printGroup(groups.get(name)!);

@@ -1,5 +1,6 @@
 /** The moves that are possible in a state. A move's name is how it is printed and replayed. */
 
+import { type Delay, describeDelay } from './delays.ts';
 import {
   droppedKeys,
   isDelivered,
@@ -53,7 +54,11 @@ export interface CommandMove {
   readonly entered?: { readonly key: Key; readonly value: Entered };
 }
 
-export type Move = { readonly name: string } & (
+export type Move = {
+  readonly name: string;
+  /** Runs a second pod. With `none`, the move shows where the delays can begin. */
+  readonly delay?: Delay | 'none';
+} & (
   | CommandMove
   | { readonly type: 'outside'; readonly action: Outside }
   | { readonly type: 'daily' }
@@ -65,6 +70,15 @@ export function command(line: string, fault?: Fault, entered?: CommandMove['ente
   const notes = [entered && `${entered.value} value`, fault && faults[fault]].filter(Boolean).join(', ');
   const name = ['secret', verb, path, ...words, ...(notes === '' ? [] : [`(${notes})`])].join(' ');
   return { name, type: 'command', verb, words, fault, entered };
+}
+
+/** A killed pod can't wake up, and a freeze leaves nothing to delay. */
+export function canBeDelayed(move: Move): boolean {
+  return move.type === 'command' && !/^(?:kill|frozen)/.test(move.fault ?? '');
+}
+
+export function withDelay(move: Move, delay: Delay | 'none'): Move {
+  return { ...move, delay, name: delay === 'none' ? move.name : `${move.name} ${describeDelay(delay)}` };
 }
 
 export function setCommand(key: Key, value: Entered, fault?: Fault): Move {

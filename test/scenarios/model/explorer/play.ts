@@ -10,11 +10,14 @@ import { FakeVault } from '../../../support/fake-vault.ts';
 import { admin } from '../../../support/harness.ts';
 import { type Bot, type Surroundings, startBot } from './bot.ts';
 import { AppCluster } from './cluster.ts';
+import { DelayedCalls } from './delays.ts';
 import { firstKeyId, hostOf, type Installation, vaultHost } from './installation.ts';
 import { Jobs, type WorkerJob } from './jobs.ts';
+import type { Violation } from './judge.ts';
 import type { CommandMove, Fault, Move, Outside } from './moves.ts';
 import { answerAsVault, routeRequestsTo } from './network.ts';
 import { asksForKey, findRefusedOffers, type RefusedOffer } from './offers.ts';
+import { Ownership } from './ownership.ts';
 import { setSeed } from './random.ts';
 import { type Login, retire, Servers, user, works } from './servers.ts';
 import {
@@ -30,7 +33,7 @@ import {
   secretName,
   type Upset,
 } from './state.ts';
-import { after, clock, passTime, setTime } from './time.ts';
+import { after, clock, inPod, passTime, setTime } from './time.ts';
 import { type Key, path, type World } from './worlds.ts';
 
 const minuteMs = 60_000;
@@ -42,7 +45,7 @@ export interface Played {
   readonly move: Move;
   readonly before: State;
   readonly after: State;
-  /** Absent if no command ran, or the bot was killed. */
+  /** Absent if no command ran, the bot was killed, or the command left its work to another run. */
   readonly report: Report | undefined;
   /** The last card of the command or the schedule. */
   readonly card: Card | undefined;
@@ -57,6 +60,10 @@ export interface Played {
   /** Only asked for if a pod lacks the newest version. */
   readonly status: Report | undefined;
   readonly refusedOffers: readonly RefusedOffer[];
+  /** If two pods ran: the first pod's writes, what broke rule 10, and whether an operation was taken over. */
+  readonly writes: readonly string[];
+  readonly overlaps: readonly Violation[];
+  readonly wasTakenOver: boolean;
 }
 
 /** Version 1 has been in use for a month. Every key has its location, and those that can be rotated are scheduled. */
@@ -124,11 +131,13 @@ export async function play(installation: Installation, before: State, move: Move
   const state = structuredClone(before);
   state.moves += 1;
   state.now += 15 * minuteMs;
-  const stage = new Stage(installation, state);
+  const stage = new Stage(installation, state, move.delay);
   const report = await stage.play(move);
+  const writes = [...(stage.calls?.writes ?? [])];
   // Pods, Jobs and servers may still be busy.
   await passTime(minuteMs);
   const messages = stage.messages.flatMap((each) => each.at(-1) ?? []);
+  const overlaps = [...stage.ownership.violations];
   const todo = await stage.finish(stage.bot.run('secret todo', 'todo'));
   const status =
     isDelivered(state) || isGone(state)
@@ -143,6 +152,9 @@ export async function play(installation: Installation, before: State, move: Move
   );
   return {
     refusedOffers,
+    writes,
+    overlaps,
+    wasTakenOver: stage.ownership.wasTakenOver,
     world: installation.world,
     move,
     before,
@@ -181,13 +193,16 @@ class Stage implements Surroundings {
   readonly replies = new Map<string, Card>();
   readonly errors: string[] = [];
   readonly changes: KvChange[] = [];
+  readonly ownership = new Ownership();
+  readonly calls: DelayedCalls | undefined;
   input = '';
   bot: Bot;
+  readonly #otherPod: Bot | undefined;
   readonly #state: State;
   #fault: Fault | undefined;
   #wasKilled = false;
 
-  constructor(installation: Installation, state: State) {
+  constructor(installation: Installation, state: State, delay?: Move['delay']) {
     setTime(state.now);
     setSeed(state.now);
     this.installation = installation;
@@ -216,7 +231,9 @@ class Stage implements Surroundings {
       if (host === vaultHost) return answerAsVault(store, request);
       return this.servers.answer(installation.world.keys.find((key) => hostOf(key) === host)!, request);
     });
-    this.bot = startBot(this, 'first');
+    this.calls = delay && new DelayedCalls(delay === 'none' ? undefined : delay, this.ownership);
+    this.bot = inPod('first', () => startBot(this, 'first'));
+    this.#otherPod = delay && startBot(this, 'successor');
   }
 
   #startNewHistory(): void {
@@ -277,14 +294,16 @@ class Stage implements Surroundings {
     const line = ['secret', verb, words.includes(path) ? path : secretName(state), ...words, ...file].join(
       ' ',
     );
-    const report = await this.finish(this.bot.run(line, `move-${state.moves}`), () => this.#wasKilled);
+    const running = inPod('first', () => this.bot.run(line, `move-${state.moves}`));
+    const report = await this.finish(running, () => this.#wasKilled);
     if (this.#wasKilled) this.bot = startBot(this, 'successor');
-    const isIdle = () => !hasOpenJournal(this.leases.stored.values());
+    const isIdle = () => this.calls?.isOver !== false && !hasOpenJournal(this.leases.stored.values());
     if (!(await passTime(30 * minuteMs, isIdle))) this.errors.push('an operation never ended');
     if (fault === 'frozen') await this.#runAside('secret thaw');
     // If the bot doesn't take a value, the person changes the server back.
     if (entered !== undefined && allData(state).length === versions) Object.assign(state.servers, servers);
-    return this.#wasKilled ? undefined : report;
+    const isLeft = this.calls !== undefined && report?.result.outcome === 'in-progress';
+    return this.#wasKilled || isLeft ? undefined : report;
   }
 
   async #runAside(line: string): Promise<void> {
@@ -427,7 +446,7 @@ class Stage implements Surroundings {
 
   /** The bot removes closed journals after ten minutes, and moves are further apart than that. */
   async close(): Promise<State> {
-    await this.finish(this.bot.close());
+    await this.finish(Promise.all([this.bot.close(), this.#otherPod?.close()]));
     const leases = [...this.leases.stored.values()].filter((each) => !isClosed(each));
     return Object.assign(this.#state, { leases, now: clock.now() });
   }

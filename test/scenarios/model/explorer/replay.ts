@@ -2,10 +2,12 @@
 
 import { exitCodeOf } from '../../../../src/interfaces/terminal/result.ts';
 import { shownText } from '../../../support/harness.ts';
+import { parseDelay } from './delays.ts';
 import { install } from './installation.ts';
 import { judge, type Violation } from './judge.ts';
-import { movesIn } from './moves.ts';
+import { movesIn, withDelay } from './moves.ts';
 import { firstState, type Played, play } from './play.ts';
+import { findChangedOutcome } from './same-outcome.ts';
 import { works } from './servers.ts';
 import { allPods, nameOf, readableVersions } from './state.ts';
 import { followTheList, userMove } from './user.ts';
@@ -24,13 +26,15 @@ export async function replay(world: World, names: readonly string[]): Promise<bo
       return report(violations) && isCorrect;
     }
     const moves = movesIn(world, state);
-    const move = moves.find((each) => each.name === name);
+    const { move: plainName, delay } = parseDelay(name);
+    const move = moves.find((each) => each.name === plainName);
     if (move === undefined)
       throw new Error(
         `“${name}” isn’t possible here. The moves are:\n${moves.map((each) => each.name).join('\n')}`,
       );
-    const played = await play(installation, state, move);
-    const violations = judge(played);
+    const plain = delay && (await play(installation, state, withDelay(move, 'none')));
+    const played = await play(installation, state, delay ? withDelay(move, delay) : move);
+    const violations = [...judge(played), ...(plain ? findChangedOutcome(played, plain) : [])];
     console.log(describe(played));
     isCorrect = report(violations) && isCorrect;
     state = played.after;
@@ -44,7 +48,7 @@ function report(violations: readonly Violation[]): boolean {
   return violations.length === 0;
 }
 
-function describe({ world, move, after, report, messages, jobs, logins, todo }: Played): string {
+function describe({ world, move, after, report, messages, jobs, logins, todo, writes }: Played): string {
   const section = (title: string, lines: readonly string[]) =>
     lines.length === 0 ? [] : [`${title}:`, ...lines.map((line) => line.replace(/^/gm, '  '))];
   const names = (data: (typeof after.history)[number]) =>
@@ -58,6 +62,10 @@ function describe({ world, move, after, report, messages, jobs, logins, todo }: 
   return [
     `\n=== ${move.name}${report === undefined ? '' : ` → ${report.state}, exit code ${exitCodeOf(report)}`}`,
     ...section('Messages', [...new Set([...messages, ...(report ? [report] : [])].map(shownText))]),
+    ...section(
+      'Writes of the first pod',
+      writes.map((each, index) => `${index + 1} ${each}`),
+    ),
     ...section(
       'Jobs',
       jobs.map(({ command, parameters, exitCode, message, output }) => {

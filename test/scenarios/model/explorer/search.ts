@@ -1,10 +1,12 @@
 /** Tries every sequence up to a depth, and then longer ones, starting from the least familiar states. */
 
+import { delaysAmong } from './delays.ts';
 import { fingerprintOf } from './fingerprint.ts';
 import { type Installation, install } from './installation.ts';
 import { judge, type Violation } from './judge.ts';
-import { type Move, movesIn } from './moves.ts';
-import { firstState, play } from './play.ts';
+import { canBeDelayed, type Move, movesIn, withDelay } from './moves.ts';
+import { firstState, type Played, play } from './play.ts';
+import { findChangedOutcome } from './same-outcome.ts';
 import type { State } from './state.ts';
 import { followTheList, userMove, usualSteps } from './user.ts';
 import type { World } from './worlds.ts';
@@ -20,6 +22,8 @@ export interface SearchOptions {
   readonly maxDepth: number;
   /** Whether a simulated user works through the to-do list in each new state. */
   readonly hasUser: boolean;
+  /** Whether each command is also played with every delay at each of its writes. */
+  readonly hasDelays: boolean;
 }
 
 export interface Finding extends Violation {
@@ -58,6 +62,7 @@ export async function search({
   budgetMs,
   maxDepth,
   hasUser,
+  hasDelays,
 }: SearchOptions): Promise<SearchResult> {
   const end = performance.now() + budgetMs;
   const findings: Finding[] = [];
@@ -72,11 +77,11 @@ export async function search({
     valueStates.add(values);
     return rank;
   };
-  const step = async (node: Node, move: Move): Promise<Node> => {
+  const step = async (node: Node, move: Move, plain?: Played): Promise<Node> => {
     const { installation } = node;
     const moves = [...node.moves, move.name];
     const played = await play(installation, node.state, move);
-    const violations = judge(played);
+    const violations = [...judge(played), ...(plain ? findChangedOutcome(played, plain) : [])];
     const idOf = ({ kind, about }: Violation) => `${kind} ${about}`;
     for (const each of violations)
       if (!node.violations.includes(idOf(each)))
@@ -95,11 +100,19 @@ export async function search({
   };
 
   const frontier = new Frontier();
+  async function* childrenOf(node: Node): AsyncGenerator<Node> {
+    const { installation, state, moves } = node;
+    for (const move of movesIn(installation.world, state)) {
+      if (move.name !== (start[moves.length] ?? move.name)) continue;
+      yield await step(node, move);
+      if (!hasDelays || !canBeDelayed(move)) continue;
+      const plain = await play(installation, state, withDelay(move, 'none'));
+      for (const delay of delaysAmong(plain.writes)) yield await step(node, withDelay(move, delay), plain);
+    }
+  }
   const expand = async (node: Node): Promise<Node[]> => {
     const next: Node[] = [];
-    for (const move of movesIn(node.installation.world, node.state)) {
-      if (move.name !== (start[node.moves.length] ?? move.name)) continue;
-      const child = await step(node, move);
+    for await (const child of childrenOf(node)) {
       const rank = visit(child);
       if (rank === undefined) continue;
       if (hasUser) await recover(child);

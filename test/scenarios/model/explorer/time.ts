@@ -1,10 +1,13 @@
 /** Simulated time. It replaces the timers of the whole process, and passes only when nothing else can run. */
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Clock, systemClock } from '../../../../src/core/clock.ts';
 
 interface Timer {
-  readonly due: number;
+  due: number;
+  /** The bot pod that started it. */
+  readonly pod: string | undefined;
   readonly run: () => void;
   unref(): Timer;
 }
@@ -12,6 +15,9 @@ interface Timer {
 /** In the order in which they are due. */
 let timers: Timer[] = [];
 let now = 0;
+
+const currentPod = new AsyncLocalStorage<string | undefined>();
+let paused: { readonly pod: string; readonly until: number } | undefined;
 
 /** Shorter pauses are rounded up, because every poll takes real time. */
 const shortestSleepMs = 1000;
@@ -23,9 +29,28 @@ export const clock: Clock = {
 };
 
 export function after(milliseconds: number, run: () => void): Timer {
-  const timer: Timer = { due: now + Math.ceil(milliseconds), run, unref: () => timer };
+  const timer: Timer = {
+    due: now + Math.ceil(milliseconds),
+    pod: currentPod.getStore(),
+    run,
+    unref: () => timer,
+  };
+  return schedule(timer);
+}
+
+function schedule(timer: Timer): Timer {
   timers.splice(timers.findLastIndex(({ due }) => due <= timer.due) + 1, 0, timer);
   return timer;
+}
+
+/** The timers that this work starts belong to the pod. */
+export const inPod = <T>(pod: string, work: () => T): T => currentPod.run(pod, work);
+
+export const outsidePods = <T>(work: () => T): T => currentPod.run(undefined, work);
+
+/** Holds back the pod's timers. Its clock keeps running. */
+export function pause(pod: string, until: number): void {
+  paused = { pod, until };
 }
 
 export function simulateTime(): void {
@@ -48,7 +73,7 @@ export function simulateTime(): void {
 
 /** Also drops every timer. */
 export function setTime(time: number): void {
-  [now, timers] = [time, []];
+  [now, timers, paused] = [time, [], undefined];
 }
 
 /** Moves the clock without running a timer. Each periodic task then runs once, however many turns it has missed. */
@@ -67,7 +92,9 @@ export async function passTime(milliseconds: number, isDone = () => false): Prom
     }
     timers.shift();
     now = Math.max(now, timer.due);
-    timer.run();
+    if (paused !== undefined && timer.pod === paused.pod && now < paused.until)
+      schedule(Object.assign(timer, { due: paused.until }));
+    else currentPod.run(timer.pod, timer.run);
   }
   return true;
 }

@@ -28,7 +28,7 @@ const findings: Readonly<Record<FindingCode, string>> = {
   'keys-unchecked':
     'The bot couldn’t check for that. The schedule waits out a Vault outage, but not a denial.',
   'last-copies-unchecked':
-    'The bot couldn’t check for lost values. If its read got no answer, a rotation or an undo stops, except for a script.',
+    'The bot couldn’t check for lost values. If its read got no answer, a rotation stops, except for a script.',
   'leaked-before': 'A key is entered again while its leak is open',
   'former-path': 'A path that nothing reads has a similar name, and keys that a new ExternalSecret lacks',
   'former-paths-unchecked': 'Vault didn’t finish the search for such a path, and values would be generated',
@@ -56,13 +56,13 @@ const guards: Readonly<Record<GateGuard, string>> = {
   missingKey: 'a missing key',
   limits: 'a dropped version',
   leak: 'an open leak',
-  unanswered: 'a check that got no answer',
+  unanswered: 'unanswered reads',
   oldData: 'old data',
 };
 
 const routes: Readonly<Record<ChangeRoute, string>> = {
   rotate: '`rotate`',
-  leak: 'Rotating a leaked key',
+  leak: 'Rotating a leaked value',
   set: '`set`',
   undo: '`undo`',
   'automatic-undo': 'An automatic undo',

@@ -43,6 +43,13 @@ export interface PlannedWrite {
   readonly newSecret?: ObjectName | undefined;
 }
 
+/** A workload whose state before the change isn't recorded. */
+export interface MissingBaseline {
+  readonly workload: WorkloadName;
+  /** The read that is still to come, or `unanswered` if the bot has tried one in vain. */
+  readonly read: 'pods' | 'watchRollout' | 'unanswered';
+}
+
 /** The effects of an operation. It lists only the syncs and restarts that are still to come. */
 export interface GatedChange {
   /** Selects the exceptions. No guard sees it. */
@@ -53,8 +60,9 @@ export interface GatedChange {
   readonly restarts: readonly WorkloadName[];
   /** Any other effect that is still to come. Only the guards for a whole Vault apply to these. */
   readonly more?: readonly Effect[];
-  /** The workloads whose state before the change isn't recorded. `isUnanswered` is set if the bot has tried in vain. */
-  readonly withoutBaseline?: readonly (WorkloadName & { readonly isUnanswered: boolean })[];
+  readonly withoutBaseline?: readonly MissingBaseline[];
+  /** Whether it replaces a value, a password or a login that exists. */
+  readonly overwrites?: boolean;
   /** Whether Vault already has a new value or password from it. */
   readonly hasWritten: boolean;
 }

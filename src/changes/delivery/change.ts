@@ -3,8 +3,14 @@
 import { formatObjectName } from '../../core/names/names.ts';
 import type { Effect } from '../../core/permit.ts';
 import { runsPods } from '../../core/ports/workloads.ts';
-import { type ChangeRoute, type GatedChange, type PlannedWrite, restartEffect } from '../../engine/gate.ts';
-import { type ConsumerProgress, type DeliveryState, isUnfinished } from './state.ts';
+import {
+  type ChangeRoute,
+  type GatedChange,
+  type MissingBaseline,
+  type PlannedWrite,
+  restartEffect,
+} from '../../engine/gate.ts';
+import { type ConsumerProgress, type DeliveryState, isOnlyWatched, isUnfinished } from './state.ts';
 
 export function changeOfDelivery(
   route: ChangeRoute,
@@ -24,9 +30,6 @@ export function changeOfDelivery(
     );
   // The bot asks Flux to reconcile an object if it has no baseline from which to watch it.
   const reconciled = consumers.filter((each) => each.by === 'flux' && isUnfinished(each) && !each.ticket);
-  // Only a rotation is undone automatically, so no other plan waits to learn whether it will have baselines.
-  const isUntried = (each: ConsumerProgress): boolean =>
-    route === 'rotate' && isUnfinished(each) && runsPods(each.kind) && each.before === undefined;
   const hasWritten = writes.some(({ isDone }) => isDone);
   return {
     route,
@@ -35,14 +38,20 @@ export function changeOfDelivery(
     syncs: readers.filter(isUnfinished),
     restarts,
     more: [...more, ...reconciled.map(restartEffect)],
-    withoutBaseline: consumers
-      .filter((each) => each.isBaselineUnanswered ?? isUntried(each))
-      .map(({ kind, namespace, name, isBaselineUnanswered = false }) => ({
-        kind,
-        namespace,
-        name,
-        isUnanswered: isBaselineUnanswered,
-      })),
+    withoutBaseline: consumers.flatMap((each) => missingBaselinesOf(route, each)),
     hasWritten,
   };
+}
+
+/** Must list every read of steps/prepare.ts. One that the plan doesn't try would stop each attempt without a question. */
+function missingBaselinesOf(route: ChangeRoute, consumer: ConsumerProgress): readonly MissingBaseline[] {
+  const { kind, namespace, name, before, ticket, isBaselineUnanswered } = consumer;
+  const workload = { kind, namespace, name };
+  if (isBaselineUnanswered) return [{ workload, read: 'unanswered' }];
+  // No other route stops for a missing baseline, so its plan needn't wait for these reads.
+  if (route !== 'rotate') return [];
+  return [
+    ...(runsPods(kind) && before === undefined ? [{ workload, read: 'pods' } as const] : []),
+    ...(isOnlyWatched(consumer) && ticket === undefined ? [{ workload, read: 'watchRollout' } as const] : []),
+  ];
 }

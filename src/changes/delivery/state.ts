@@ -198,6 +198,11 @@ export function isUnfinished({ state }: { readonly state: string }): boolean {
   return state === 'waiting' || state === 'working';
 }
 
+/** Whether Reloader or Flux updates the workload as soon as its Secret changes, so that the bot only watches. */
+export function isOnlyWatched({ by }: ConsumerProgress): boolean {
+  return by === 'reloader' || by === 'flux';
+}
+
 /** Something that has or may have the value, and that the delivery doesn't update, such as a copy of the Secret. */
 export const OtherHolder = z.strictObject({
   /** The Kubernetes kind, such as `Secret` or `PushSecret`. */

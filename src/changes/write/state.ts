@@ -79,6 +79,8 @@ export const versionFields = {
   created: z.array(KeyName).optional(),
   /** Set if the planned version has every key, so that the gate needn't read them again. */
   createsNoKey: z.literal(true).optional(),
+  /** Set if the write creates some of its keys, and replaces the others. */
+  replacesSomeKeys: z.literal(true).optional(),
   /** Whether the author of this version is recorded in custom_metadata. */
   recorded: z.boolean().optional(),
   /** The reason why the version's metadata could not be saved, for the card. */
@@ -108,11 +110,11 @@ export function changeOfVersion(
   state: VersionState,
   more?: readonly Effect[],
 ): GatedChange {
-  const { path, properties, restores, createsNoKey, write } = state;
+  const { path, properties, restores, createsNoKey, replacesSomeKeys, write } = state;
   const keys = properties.map(({ name }) => name);
   const [generated, entered] = route === 'rotate' ? [keys, []] : [[], keys];
   const how = createsNoKey ? 'replace' : 'create';
-  return changeOfDelivery(
+  const change = changeOfDelivery(
     route === 'rotate' && state.replacesLeak ? 'leak' : route,
     state,
     [
@@ -126,6 +128,10 @@ export function changeOfVersion(
     ],
     more,
   );
+  return {
+    ...change,
+    overwrites: restores !== undefined || createsNoKey === true || replacesSomeKeys === true,
+  };
 }
 
 export function versionFacts(state: VersionState): ResultFacts {

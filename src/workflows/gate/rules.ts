@@ -92,7 +92,7 @@ export const exceptions: Readonly<Record<ChangeRoute, Partial<Record<GateGuard, 
     lastCopy: { warns: 'This is how a person puts a lost value back.' },
     unanswered: { warns: 'The entered value would be lost, and may already be in use elsewhere.' },
   },
-  undo: {},
+  undo: { unanswered: { warns: 'The app may be down until its earlier value is back.' } },
   'automatic-undo': {
     lastCopyInPods: repairsAnOutage,
     movingSecret: repairsAnOutage,

@@ -236,7 +236,10 @@ function planForKeys(
   context: PlanContext,
   { path, finishesLeak, isLeak }: VersionRequest,
   { metadata, keys, created }: Pick<VersionPlan, 'metadata' | 'keys'> & { readonly created: KeyName[] },
-): Pick<VersionState, 'confirms' | 'created' | 'createsNoKey' | 'leakedVersions' | 'replacesLeak'> {
+): Pick<
+  VersionState,
+  'confirms' | 'created' | 'createsNoKey' | 'leakedVersions' | 'replacesLeak' | 'replacesSomeKeys'
+> {
   const states = keyStatesOf(setupOf(context, path), metadata);
   const confirms = unconfirmedKeys(states).filter((key) => keys.includes(key));
   const leaked = states.filter(({ key, leaks }) => keys.includes(key) && leaks.length > 0);
@@ -246,6 +249,7 @@ function planForKeys(
     ...(confirms.length > 0 && { confirms }),
     ...((hasLeaked || loginChecksAt(context, path, created).length > 0) && { created }),
     ...(created.length === 0 && { createsNoKey: true }),
+    ...(created.length > 0 && created.length < keys.length && { replacesSomeKeys: true }),
     ...(finishesLeak === true && planLeakedVersions(context, [{ path, metadata, written: keys }])),
   };
 }

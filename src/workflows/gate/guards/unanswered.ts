@@ -4,6 +4,7 @@ import { formatWorkload } from '../../../changes/delivery/state.ts';
 import { isUnanswered, readToDecide } from '../../../core/async/decision.ts';
 import { attempt } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
+import { uniqueBy } from '../../../core/unique-by.ts';
 import type { GatedChange } from '../../../engine/gate.ts';
 import { repeatUnansweredProbe } from '../../lost-data/probe.ts';
 import type { Guard, GuardContext, GuardFinding } from '../guard.ts';
@@ -11,8 +12,8 @@ import type { Guard, GuardContext, GuardFinding } from '../guard.ts';
 const maxConcurrentLists = 16;
 
 /** Whether the change would overwrite a value, and can still be left for later as a whole. */
-export function isAboutToOverwrite({ writes, hasWritten }: Omit<GatedChange, 'route'>): boolean {
-  return !hasWritten && writes.some(({ how }) => how === 'replace' || how === 'restore');
+export function isAboutToOverwrite({ overwrites, hasWritten }: Omit<GatedChange, 'route'>): boolean {
+  return overwrites === true && !hasWritten;
 }
 
 export const unanswered: Guard = async (change, context) => {
@@ -24,21 +25,19 @@ export const unanswered: Guard = async (change, context) => {
 const findMissingBaselines: Guard = async ({ withoutBaseline = [] }, context) => {
   const { workloads, permissions, actor, call } = context;
   // A plan has no baselines yet, so this tries their requests while it is still possible to ask.
-  const missing = await readToDecide(call, 'listing pods', (limited) =>
-    mapConcurrently(withoutBaseline, maxConcurrentLists, async ({ isUnanswered: hasFailed, ...workload }) => {
-      if (hasFailed) return [workload];
-      return attempt(call, () => workloads.pods(workload, limited).then(() => [])).recover((error) =>
+  const missing = await readToDecide(call, 'reading the state of workloads', (limited) =>
+    mapConcurrently(withoutBaseline, maxConcurrentLists, async ({ workload, read }) => {
+      if (read === 'unanswered') return [workload];
+      return attempt(call, () => workloads[read](workload, limited).then(() => [])).recover((error) =>
         isUnanswered(error) ? [workload] : [],
       );
     }),
   );
-  const names = missing
-    .flat()
-    .map((each) =>
-      permissions.allows(actor, 'read', { namespace: each.namespace })
-        ? formatWorkload(each)
-        : 'a workload in another namespace',
-    );
+  const names = uniqueBy(missing.flat(), formatWorkload).map((each) =>
+    permissions.allows(actor, 'read', { namespace: each.namespace })
+      ? formatWorkload(each)
+      : 'a workload in another namespace',
+  );
   return names.length === 0 ? [] : [{ code: 'baseline-unanswered', subject: '', names }];
 };
 

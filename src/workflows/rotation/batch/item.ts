@@ -140,7 +140,7 @@ async function requestFor(
   // them to the other role first.
   const login = await readActiveUser(context, secret.target);
   const overlap = login !== undefined && credentialsPath(login.active.role) === credentialsPath(item.role);
-  return { ...common, secret, keys: [], role: item.role, overlap };
+  return { ...common, secret, keys: [], role: item.role, overlap, isLeak };
 }
 
 /** Like `planItem`, but also refuses what a command would only warn of, because nobody is there to see a warning. */

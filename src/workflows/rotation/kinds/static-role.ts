@@ -28,6 +28,7 @@ import { credentialsPath, type StaticRole } from '../../../core/ports/vault.ts';
 import type { ResultFacts } from '../../../core/result/schema.ts';
 import { plural } from '../../../core/text.ts';
 import { describeDuration } from '../../../core/time.ts';
+import type { ChangeRoute } from '../../../engine/gate.ts';
 import type { StepContext, View } from '../../../engine/operation.ts';
 import { inVault } from '../../../engine/plan-steps.ts';
 import { checkRoleOptions, defineRotation, type RotationRequest, unverifiedResult } from './definition.ts';
@@ -50,6 +51,8 @@ export const StaticRoleState = z.strictObject({
   inUse: z.string().optional(),
   /** When Vault had last set the password, at the time of planning. */
   before: z.string(),
+  /** Set if the password has leaked, so that its replacement mustn't wait for a slow check. */
+  replacesLeak: z.literal(true).optional(),
   /** While the state is `intended`, Vault may have set a new password, or may still do so. */
   rotation: z.strictObject({
     state: z.enum(['waiting', 'intended', 'done']),
@@ -95,6 +98,7 @@ async function planStaticRoleRotation(
     inUse: idleUser?.active.key,
     before: lastRotation,
     rotation: { state: 'waiting' },
+    ...(request.isLeak === true && { replacesLeak: true }),
   };
 }
 
@@ -129,7 +133,8 @@ export const staticRoleRotation = defineRotation({
     deliveries: (state) => [singleDelivery(state, 'static-role')],
     planSteps: (state, viewer) => [roleStep(state, viewer), ...stepsOfDelivery(state, viewer)],
     change: (state) => ({
-      ...changeOfDelivery('rotate', state, [], roleEffects(state)),
+      ...changeOfDelivery(routeOfRole(state), state, [], roleEffects(state)),
+      overwrites: true,
       hasWritten: !isRoleUnchanged(state),
     }),
     touches: touchedByRole,
@@ -152,6 +157,10 @@ export function sharedByRole({ role, connection, path }: StaticRoleState): reado
 
 export function isRoleUnchanged({ rotation }: StaticRoleState): boolean {
   return rotation.state === 'waiting';
+}
+
+export function routeOfRole({ replacesLeak }: StaticRoleState): ChangeRoute {
+  return replacesLeak ? 'leak' : 'rotate';
 }
 
 export function roleEffects({ rotation, role }: StaticRoleState): readonly Effect[] {
@@ -179,8 +188,6 @@ export async function setInDatabase(context: StepContext<StaticRoleState>): Prom
   const started = clock.monotonic();
   const tookMs = (): number => Math.round(clock.monotonic() - started);
   let setAt = await waitForRotation(context, 0);
-  if (setAt === undefined && state.path !== undefined)
-    await recordChangingRole(context, state.path, state.role);
   while (setAt === undefined) {
     if (tookMs() >= rotationTimeoutMs) throw rotationTimedOut(state);
     await requestRotation(context);
@@ -197,6 +204,8 @@ async function requestRotation(context: StepContext<StaticRoleState>): Promise<v
   const { vault, call, state } = context;
   const isFirst = state.rotation.state === 'waiting';
   const permit = await context.passGate();
+  // The record prevents a switch back to this login, so a rotation that the gate stops mustn't leave it behind.
+  if (isFirst && state.path !== undefined) await recordChangingRole(context, state.path, state.role);
   await context.save({ rotation: { state: 'intended' } });
   try {
     await vault.rotateRole(state.role, permitted(permit, call));

@@ -32,6 +32,7 @@ import {
   isRoleUnchanged,
   roleEffects,
   roleStep,
+  routeOfRole,
   StaticRoleState,
   setInDatabase,
   sharedByRole,
@@ -101,6 +102,7 @@ async function planSwitch(context: PlanContext, request: RotationRequest): Promi
     key: next.key,
     old: { role: old.role, user: oldStatus.user },
     switchState: 'waiting',
+    ...(request.isLeak === true && { replacesLeak: true }),
     ...(warnings.length > 0 && { warnings: [...warnings] }),
   };
 }
@@ -157,11 +159,12 @@ export const userPairRotation = defineRotation({
     ],
     change: (state) => ({
       ...changeOfDelivery(
-        'rotate',
+        state.isUndo ? 'undo' : routeOfRole(state),
         state,
         [],
         state.switchState === 'done' ? [] : [...roleEffects(state), `switch ${state.path}`],
       ),
+      overwrites: true,
       hasWritten: state.switchState !== 'waiting',
     }),
     touches: touchedBySwitch,

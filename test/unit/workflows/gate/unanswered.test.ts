@@ -15,10 +15,10 @@ import { app, flatText, openWorld, routes, type World } from './world.ts';
 
 const versionOf = ({ vault }: World): number => vault.store.entry(app)?.current ?? 0;
 
-/** The lists of pods fail until Vault has a new version. */
+/** The lists of pods fail until the change has had an effect. */
 function failPodLists(world: World, code: Parameters<typeof fault>[0] = 'kubernetes-unreachable'): void {
-  const [pods, before] = [world.cluster.pods.bind(world.cluster), versionOf(world)];
-  world.cluster.pods = (...args) => (versionOf(world) > before ? pods(...args) : Promise.reject(fault(code)));
+  const [pods, before] = [world.cluster.pods.bind(world.cluster), world.effects()];
+  world.cluster.pods = (...args) => (world.effects() > before ? pods(...args) : Promise.reject(fault(code)));
 }
 
 /** Another change probes for lost data in vain, and so does every later probe. */
@@ -41,6 +41,11 @@ function arrangeAfterPlan(world: World, arrange: Arrange): void {
     await arrange(world);
     return start(request);
   };
+}
+
+async function confirmIfAsked(world: World, line: string): Promise<void> {
+  const reply = await inSlack(world.harness, line);
+  if (reply.actions?.some(({ confirms }) => confirms)) await world.press(reply);
 }
 
 describe.each<[string, Arrange, string]>([
@@ -108,6 +113,82 @@ describe.each<[string, Arrange, string]>([
     expect(world.lastText()).toContain(warning);
     expect(versionOf(world)).toBe(8);
   });
+
+  test('an undo from Slack restores the value, with a warning', async () => {
+    const world = await open('undo by the worker');
+    await confirmIfAsked(world, await world.line());
+    expect(world.lastText()).toContain(warning);
+    expect(versionOf(world)).toBe(8);
+  });
+
+  test.each(['static role', 'user pair'])('Slack asks before it rotates a %s', async (name) => {
+    const world = await open(name);
+    const question = await inSlack(world.harness, await world.line());
+    expect(flatText(question)).toContain(warning);
+    expect(world.effects()).toBe(7);
+    await world.press(question);
+    expect(world.cluster.restarted).toHaveLength(1);
+  });
+
+  test.each(['static role', 'user pair'])('a %s that was already planned stays as it is', async (name) => {
+    const world = await openWorld(routes[name]);
+    arrangeAfterPlan(world, arrange);
+    await confirmIfAsked(world, await world.line());
+    expect(world.lastText()).toContain(warning);
+    expect(world.effects()).toBe(7);
+    expect(world.vault.writes).toEqual([]);
+  });
+
+  test.each(['static role', 'user pair'])('a leaked %s is replaced, with a warning', async (name) => {
+    const world = await openWorld(routes[name]);
+    const plan = await inSlack(world.harness, `secret leaked ${app}`);
+    await arrange(world);
+    await world.press(plan);
+    expect(world.lastText()).toContain(warning);
+    expect(world.cluster.restarted).toHaveLength(1);
+  });
+
+  test('a user pair switches back, with a warning', async () => {
+    const world = await openWorld(routes['user pair']);
+    await confirmIfAsked(world, await world.line());
+    arrangeAfterPlan(world, arrange);
+    await confirmIfAsked(world, `secret undo ${app}`);
+    expect(world.lastText()).toContain(warning);
+    expect(world.cluster.restarted).toHaveLength(2);
+  });
+
+  test.each([
+    ['asks if a rotation also replaces a key', 'SESSION_SECRET COOKIE_SECRET', true],
+    ['doesn’t ask about that if a rotation only creates one', 'COOKIE_SECRET', false],
+  ])('Slack %s', async (_what, keys, isAsked) => {
+    const world = await openWorld(routes['rotate']);
+    world.cluster.add(externalSecret(app, [`${app}#${world.key}`, `${app}#COOKIE_SECRET`]));
+    await arrange(world);
+    const reply = await inSlack(world.harness, `secret rotate ${app} ${keys}`);
+    expect(flatText(reply).includes(warning)).toBe(isAsked);
+    if (reply.actions?.some(({ confirms }) => confirms)) await world.press(reply);
+    expect(versionOf(world)).toBe(8);
+  });
+});
+
+test.each<[string, string, Arrange]>([
+  [
+    'only the read of a rollout',
+    '',
+    ({ cluster }) => {
+      cluster.workloads.length = 0;
+      cluster.run(workload(app, { restartedBy: { who: 'reloader' } }));
+      cluster.watchRollout = () => Promise.reject(fault('deadline-passed'));
+    },
+  ],
+  ['the list of pods that aren’t restarted', ' --no-restart', failPodLists],
+])('a person can continue if %s gets no answer', async (_what, flag, arrange) => {
+  const world = await openWorld(routes['rotate']);
+  await arrange(world);
+  const question = await inSlack(world.harness, `${await world.line()}${flag}`);
+  expect(flatText(question)).toContain('didn’t report the state of Deployment media/plex');
+  await world.press(question);
+  expect(versionOf(world)).toBe(8);
 });
 
 test('a denied list of pods is no reason to ask, because waiting wouldn’t help', async () => {

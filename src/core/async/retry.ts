@@ -17,6 +17,8 @@ export interface RetryOptions {
   readonly timeoutMs?: number;
   /** Additional error codes to retry. */
   readonly also?: readonly ErrorCode[];
+  /** The only error code to retry. */
+  readonly only?: ErrorCode;
 }
 
 /** Retries work that fails with a transient error. Throws any other error at once, and the last error on timeout. */
@@ -42,7 +44,11 @@ export async function retryWhileUnavailable<T>(
   }
 }
 
-function mayRepeat(error: unknown, { onlyOnce = false, also = [] }: RetryOptions): error is ChatelaineError {
+function mayRepeat(
+  error: unknown,
+  { onlyOnce = false, also = [], only }: RetryOptions,
+): error is ChatelaineError {
+  if (only !== undefined) return isKnownError(error, only);
   if (also.length > 0 && isKnownError(error, ...also)) return true;
   return isTransient(error) && !(onlyOnce && error.code === 'vault-no-answer');
 }

@@ -4,6 +4,7 @@ import { type OtherHolder, unverifiableHolder } from '../../../changes/delivery/
 import { findRemovedKeys } from '../../../changes/lost/removed-keys.ts';
 import { attempt, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
+import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { closeSurvey } from '../../../core/evidence.ts';
 import { type KeyName, namespaceOf } from '../../../core/names/names.ts';
@@ -57,11 +58,12 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
   const { since, scope } = plan.state;
   const report = { reportedAt: since, scopes: scope.split(', '), by: actor };
   const objects = new LeakedObjects(records);
+  const patiently = outlastingStalls(context);
   const recordRole = async (leaked: LeakedRole): Promise<void> => {
     const lastRotation = await readLastRotation(context, leaked);
     // A batch that continues an earlier one must not mark the replacement as leaked.
     if (Date.parse(lastRotation ?? '') > Date.parse(since)) return;
-    await objects.add({ ...roleName(context, leaked), lastRotation, ...report }, call);
+    await patiently(() => objects.add({ ...roleName(context, leaked), lastRotation, ...report }, call));
   };
   const keysByPath = new Map(plan.leakedKeys?.map((each) => [idOfPath(each), each.keys]));
   const reported: { readonly view: ViewName | undefined; readonly update: PathUpdate }[] = [];
@@ -75,7 +77,10 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
     const memory = await memories.get(own.vault.identity);
     for (const update of await recordPath(own, leaked, since, { only, memory, addGap }))
       reported.push({ view, update });
-    reported.push({ view, update: await paths.track({ path, target, by: actor }, memory, own) });
+    reported.push({
+      view,
+      update: await patiently(() => paths.track({ path, target, by: actor }, memory, own)),
+    });
   };
   const outcome = await recordAll(context, plan.state, [
     ...unrecordedPaths(plan.state).map((each) => ({
@@ -85,7 +90,7 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
     ...plan.leakedRoles.map((each) => ({ target: each.target, write: () => recordRole(each) })),
     ...plan.leakedObjects.map((each) => ({
       target: each.target,
-      write: () => objects.add({ ...each, ...report }, call),
+      write: () => patiently(() => objects.add({ ...each, ...report }, call)),
     })),
   ]);
   for (const same of Map.groupBy(reported, ({ view }) => view?.vault).values())
@@ -94,6 +99,19 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
       same.map(({ update }) => update),
     );
   return { ...outcome, isRecorded: true };
+}
+
+/** A Lease is the only record of a leaked role or certificate. */
+const stallTimeoutMs = 60_000;
+
+/** Returns a function that repeats a write while the API server doesn't answer. All writes share one limit. */
+function outlastingStalls({ clock, call }: Context): <T>(write: () => Promise<T>) => Promise<T> {
+  const until = clock.monotonic() + stallTimeoutMs;
+  return (write) =>
+    retryWhileUnavailable(clock, call, write, {
+      only: 'kubernetes-unreachable',
+      timeoutMs: until - clock.monotonic(),
+    });
 }
 
 /** Only does something for a batch that an earlier release has started. */

@@ -27,7 +27,7 @@ export interface Entry {
   readonly secret: SyncedSecret;
   readonly context: CommandContext;
   keys: readonly ListedKey[];
-  readonly work: WorkItem[];
+  work: readonly WorkItem[];
   /** Set if it may have more keys: a path couldn't be read, or it searches for its paths. */
   isIncomplete: boolean;
 }
@@ -93,7 +93,12 @@ function addCatalog(entries: ReadonlyMap<SyncedSecret, Entry>, { catalog, open }
   for (const each of catalog.paths) for (const [reader, keys] of keysByOwner(each)) add(reader, keys);
   for (const row of keyRows({ paths: [], roles: catalog.roles }))
     for (const reader of ownersOf(row)) add(reader, [row]);
-  for (const item of open) for (const reader of ownersOf(item)) entries.get(reader)?.work.push(item);
+  for (const item of open)
+    for (const reader of ownersOf(item)) {
+      const entry = entries.get(reader);
+      // `push` would reserve room for 17 items in each of thousands of entries.
+      if (entry !== undefined) entry.work = entry.work.concat(item);
+    }
 }
 
 /** Most paths have one reader, which shares the cached keys, so that a long list needn't copy them. */

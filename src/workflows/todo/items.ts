@@ -103,9 +103,10 @@ export async function findWork(
       ...pathSubject(each, setup, now),
     };
   };
-  const ofPaths = await mapInTurns(paths, call, (each) => itemsOf(subjectOf(each), each.facts.metadata));
+  const ofPaths: WorkItem[] = [];
+  await mapInTurns(paths, call, (each) => ofPaths.push(...itemsOf(subjectOf(each), each.facts.metadata)));
   return [
-    ...withPathsShown(ofPaths.flat()),
+    ...withPathsShown(ofPaths),
     ...roles.flatMap(({ path, role, readers, policy, leakedAt }) =>
       itemsOf({ path, role, readers, leakedAt, policies: policy ? [policy] : [], keyWork: [] }),
     ),

@@ -74,8 +74,10 @@ export function distinctProblems<Item extends Related>(items: readonly Item[]): 
   const undone = new Set(
     items.filter((each) => each.kind === 'rotation-undone' && !each.dismissal).map(valueOf),
   );
+  const allOverdue = items.filter((each) => each.kind === 'overdue' && !each.dismissal);
+  const dueAsWhole = new Set(allOverdue.filter(({ key }) => !key).map(({ path }) => path));
   const overdue = Map.groupBy(
-    items.filter((each) => each.kind === 'overdue' && each.key && !each.dismissal),
+    allOverdue.filter(({ key, path }) => key && dueAsWhole.has(path)),
     ({ path }) => path,
   );
   // The policy of a whole secret can ask for a key that also has its own.

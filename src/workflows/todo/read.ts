@@ -146,9 +146,11 @@ export function joinWork<Item extends WorkItem>(lists: readonly (readonly Item[]
     const { kind, target, key, path, failure, missingStore, role } = item;
     return (failure ?? missingStore ?? role) === undefined ? item : [kind, target, key, role && path].join();
   };
-  const same = [...Map.groupBy(lists.flat(), identityOf).values()];
-  // Only one mount may know which ExternalSecret was meant.
-  return same
-    .flatMap((each) => each.findLast(({ readers }) => readers.length > 0) ?? each.slice(-1))
-    .toSorted(byUrgency);
+  const chosen = new Map<unknown, Item>();
+  for (const item of lists.flat()) {
+    const identity = identityOf(item);
+    // Only one mount may know which ExternalSecret was meant.
+    if (item.readers.length > 0 || !chosen.get(identity)?.readers.length) chosen.set(identity, item);
+  }
+  return [...chosen.values()].toSorted(byUrgency);
 }

@@ -207,10 +207,7 @@ describe('on real servers', () => {
         `/secret rotate media/${name} api-key --kind password --alphabet symbols --reason "found in a log"`,
       );
       // Answers to the previous commands may still arrive.
-      const isResult = (text: string) =>
-        text.includes(`media/${name}`) ||
-        text.includes('`/secret rotate`') ||
-        (name === 'cluster-cut' && text.includes('responding too slowly'));
+      const isResult = (text: string) => text.includes(`media/${name}`) || text.includes('`/secret rotate`');
       const withMessages = (error: Error): never => {
         const open = site.slack.history.slice(before).map(({ versions }) => versions.at(-1)?.text);
         throw new Error(`${error.message}; Slack shows ${JSON.stringify(open)}`);

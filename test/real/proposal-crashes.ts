@@ -240,9 +240,6 @@ async function play(lane: Lane, each: Case): Promise<Played> {
   }
 }
 
-/** What the bot says if a busy API server saves the request late. The request then runs as after a crash. */
-const slowSave = /responding too slowly|may still have been accepted/;
-
 async function tell(lane: Lane, each: Case): Promise<Played> {
   const { site, cluster, homelab } = lane;
   const { slack } = site;
@@ -315,7 +312,6 @@ async function tell(lane: Lane, each: Case): Promise<Played> {
   });
   const ended = cards()
     .filter((entry) => !entry.text.startsWith('🔄'))
-    .filter((entry) => !slowSave.test(showEntry(entry, namesOf(slack))))
     .map((entry) => showEntry(entry, namesOf(slack)));
   return { passed: [...lane.passed], ...(await endOf(lane, app, number, ended)) };
 }

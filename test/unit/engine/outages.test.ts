@@ -66,7 +66,7 @@ describe('an API server outage during a rotation', () => {
     const world = new World();
     const hooks = awayAfter('await-sync media/jellyfin', 700, 'kubernetes-unreachable');
     const a = replica(world, 'a', { leaseSeconds: 0.3, hooks });
-    expect(await startRotation(a)).toBeUndefined();
+    expect((await startRotation(a))?.state).toBe('success');
     await until('a has ended it', () => phaseOf(world) === 'closed');
     expect(world.lastCards().map(({ state }) => state)).toEqual(['success']);
     expect(world.versions).toHaveLength(8);
@@ -145,7 +145,7 @@ describe('an API server outage during a rotation', () => {
       leaseSeconds: 0.3,
       hooks: awayAfter('lease create op-request1', 500, 'kubernetes-unreachable'),
     });
-    expect(await startRotation(a)).toBeUndefined();
+    expect((await startRotation(a))?.state).toBe('success');
     await until('it is done', () => phaseOf(world) === 'closed');
     expect(world.versions).toHaveLength(8);
   });

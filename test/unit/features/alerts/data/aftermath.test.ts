@@ -405,12 +405,12 @@ test('a sync of a workload’s other secret doesn’t restart it', async () => {
   expect(t.cluster.restarted).toEqual([]);
 });
 
-function timeOutLists({ leases }, times: number): void {
+function dropLists({ leases }, times: number): void {
   const list = leases.list.bind(leases);
   let left = times;
   leases.list = (wanted, ...rest) =>
     wanted.value === dataRecord.name && left-- > 0
-      ? Promise.reject(fault('deadline-passed'))
+      ? Promise.reject(fault('kubernetes-unreachable'))
       : list(wanted, ...rest);
 }
 
@@ -430,18 +430,18 @@ async function openWithUnreadableLosses() {
 
 const unchecked = 'couldn’t check whether running pods';
 
-test.each([1, 2])('a sync restarts the pods after %i slow lists of the record of losses', async (times) => {
+test.each([1, 2])('a sync restarts the pods after %i failed lists of the record of losses', async (times) => {
   const t = await openBehind();
-  timeOutLists(t, times);
+  dropLists(t, times);
   expect((await t.ask(`secret sync ${path}`)).state).toBe('success');
   expect(t.cluster.restarted).toEqual([path]);
 });
 
-test('one slow list of that record causes no question, and doesn’t stop the schedule', async () => {
+test('one failed list of that record causes no question, and doesn’t stop the schedule', async () => {
   const t = await openBehind();
-  timeOutLists(t, 1);
+  dropLists(t, 1);
   expect(wordsOf(await inSlack(t.harness, `secret sync ${path}`))).not.toContain(unchecked);
-  timeOutLists(t, 1);
+  dropLists(t, 1);
   expect(await readLosses(nightContext(t.harness))).toHaveLength(1);
 });
 

@@ -211,7 +211,7 @@ describe('a form', () => {
     expect(dispatcher.requests.map(({ command }) => command.name)).toEqual(['secret rotate', 'secret list']);
   });
 
-  test('shows an error and never runs if it can’t be saved in time', async () => {
+  test('closes if saving it takes long, and runs once it is saved', async () => {
     const { slack, dispatcher } = await openForm('/secret rotate', await startBot({ clock: fastClock(10) }));
     const { receive } = dispatcher;
     const kept = Promise.withResolvers<void>();
@@ -221,11 +221,12 @@ describe('a form', () => {
     };
     await slack.suggest({ user: robin.user, actionId: 'field:target', value: '' });
     const sent = await slack.submit({ user: robin.user, values: { 'field:target': 'home/homarr' } });
-    expect(JSON.stringify(sent.view?.definition.blocks)).toContain('The command was not run');
+    expect(sent.view).toBeUndefined();
+    const shown = () => visibleMessages(slack, robin.user, robin.channel);
+    await expect.poll(shown).toEqual([expect.stringContaining('Saving the request')]);
     kept.resolve();
-    await slack.say({ ...robin, text: '/secret list' });
-    await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 1, 'the answer');
-    await expect.poll(() => dispatcher.requests.map(({ command }) => command.name)).toEqual(['secret list']);
+    await expect.poll(shown).toEqual([expect.stringContaining('home/homarr')]);
+    expect(dispatcher.requests.map(({ command }) => command.name)).toEqual(['secret rotate']);
   });
 
   test('falls back to a message with the correct command if it can’t be opened in time', async () => {

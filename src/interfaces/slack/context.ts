@@ -86,7 +86,7 @@ export interface Interaction {
   readonly responseUrl: string | undefined;
   /** Stays the same if Slack delivers the interaction again. */
   readonly deliveryId: string;
-  readonly acknowledger: Pick<Acknowledger, 'accept' | 'acknowledge' | 'recordAnswer'>;
+  readonly acknowledger: Pick<Acknowledger, 'accept' | 'acknowledge' | 'acknowledgeUnsaved' | 'recordAnswer'>;
   /** The form that was submitted. */
   readonly form?: FormPayload;
   /** When a submitted form arrived, on the monotonic clock. */

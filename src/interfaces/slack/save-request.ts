@@ -1,6 +1,7 @@
 /** Saves a request from Slack, and tells the requester if that takes long. */
 
 import { waitAtMost } from '../../core/async/promises.ts';
+import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import type { Card } from '../../core/cards/card.ts';
 import { describeUnknown } from '../../core/errors.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';
@@ -9,6 +10,11 @@ import type { Interaction, SlackContext } from './context.ts';
 
 /** Slack waits three seconds for an acknowledgement, and the membership check has used some of that. */
 const slowSaveMs = 1_000;
+
+/** If posting the message takes longer, the acknowledgement carries a private copy. */
+const slowPostMs = 700;
+
+const removeTimeoutMs = 60_000;
 
 /**
  * If `saving` takes long, acknowledges the request and shows a message until it ends. A form stays open for at least
@@ -22,13 +28,22 @@ export async function reportSlowSave(
 ): Promise<void> {
   const ended = Promise.allSettled([saving]);
   if ((await waitAtMost(context.clock, Math.max(slowSaveMs, formMs), ended)) !== undefined) return;
-  if (!(await acknowledger.acknowledge())) return;
   const call = { signal: context.signal, requestId: requestIdOf(request.deliveryId) };
+  const notice = notSavedCard(request);
   try {
     // A private reply can't be removed, so this is posted where the operation's card will be.
-    const shown = await context.cards.show(request.replyTo, notSavedCard(request), call);
+    const showing = context.cards.show(request.replyTo, notice, call);
+    const isShown = showing.then(
+      () => true,
+      () => false,
+    );
+    const isTold = await waitAtMost(context.clock, slowPostMs, isShown);
+    await (isTold === true ? acknowledger.acknowledge() : acknowledger.acknowledgeUnsaved(notice));
+    const shown = await showing;
     await ended;
-    await context.cards.remove(shown, call);
+    await retryWhileUnavailable(context.clock, call, () => context.cards.remove(shown, call), {
+      timeoutMs: removeTimeoutMs,
+    });
   } catch (error) {
     const fields = { requestId: call.requestId, reason: describeUnknown(error) };
     context.log.info(fields, 'message about a slow save not posted or not removed');
@@ -36,7 +51,7 @@ export async function reportSlowSave(
 }
 
 /** It names no secret, because the channel sees it before any permission is checked. */
-function notSavedCard({ command, actor }: DispatchRequest): Card {
+export function notSavedCard({ command, actor }: DispatchRequest): Card {
   return {
     state: 'working',
     title: 'Saving the request',
@@ -44,7 +59,7 @@ function notSavedCard({ command, actor }: DispatchRequest): Card {
       [
         'The API server is slow, so the request from ',
         { person: actor },
-        ' isn’t saved yet. Chatelaine keeps trying for a minute. Only send it again if this message is still here after that.',
+        ' isn’t saved yet. Chatelaine keeps trying for a minute. Only send it again if no result follows.',
       ],
       ...(command.whileUnsaved === undefined ? [] : [command.whileUnsaved]),
     ],

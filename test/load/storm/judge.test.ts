@@ -81,6 +81,16 @@ test('counts a reply that arrives after the next request, but only for one reque
   ]);
 });
 
+test('a notice about an unsaved request only answers the request that it follows', () => {
+  const lost = { ...good.asked[0]!, names: ['media/other'], at: 100 };
+  const versions = [
+    { text: '🔄 Saving the request. Only send it again if no result follows.', blocks: [], at: 1100 },
+  ];
+  const messages = [...good.messages, card('notice', { onlyFor: lost.by, versions })];
+  expect(judge({ ...good, asked: [...good.asked, lost], messages })).toEqual([]);
+  expect(judge({ ...good, asked: [...good.asked, { ...lost, at: -9000 }], messages })).toHaveLength(1);
+});
+
 function proposed(title: string, state: Pull['state']): Partial<Evidence> {
   return {
     messages: [card(`${title} https://git.example.org/home/ops/pull/7`)],

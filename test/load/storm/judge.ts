@@ -56,7 +56,7 @@ function crashed({ crashes }: Evidence): readonly Contradiction[] {
  * has the fewest candidates.
  */
 function unanswered({ asked }: Evidence, cards: readonly Card[]): readonly Contradiction[] {
-  const free = new Set(cards.filter(({ title, isReply }) => !isReply && !title.startsWith('🔄')));
+  const free = new Set(cards.filter((card) => !card.isReply && !isUnfinished(card)));
   const acknowledged = asked.filter(({ seen }) => seen === 'acknowledged');
   return acknowledged
     .toSorted((a, b) => b.at - a.at)
@@ -64,12 +64,26 @@ function unanswered({ asked }: Evidence, cards: readonly Card[]): readonly Contr
       const later = [...free].filter(({ postedAt }) => postedAt >= each.at);
       const answer =
         later.find(({ text }) => each.names.some((name) => text.includes(name))) ??
-        later.find(({ onlyFor }) => onlyFor === each.by);
+        later.find((card) => card.onlyFor === each.by && !isNotice(card)) ??
+        later.find((card) => isNoticeFor(each, card));
       if (answer !== undefined) free.delete(answer);
       return answer === undefined
         ? [{ what: `nobody was told how ${describe(each)} ended`, evidence: `asked at ${timeOf(each.at)}` }]
         : [];
     });
+}
+
+/** A request that isn't saved is lost with its pod. This message then stays, and says to send the request again. */
+function isNotice({ title, text }: Card): boolean {
+  return title.startsWith('🔄') && text.includes('send it again if no result follows');
+}
+
+function isNoticeFor({ by, at }: Asked, card: Card): boolean {
+  return isNotice(card) && (card.onlyFor === by || card.text.includes(by)) && card.postedAt - at < 3_000;
+}
+
+function isUnfinished(card: Card): boolean {
+  return card.title.startsWith('🔄') && !isNotice(card);
 }
 
 function describe({ what, names }: Asked): string {
@@ -79,7 +93,7 @@ function describe({ what, names }: Asked): string {
 
 function unfinishedCards(cards: readonly Card[]): readonly Contradiction[] {
   return cards
-    .filter(({ title }) => title.startsWith('🔄'))
+    .filter(isUnfinished)
     .map((card) => ({ what: 'a card says for ever that work is under way', evidence: quote(card) }));
 }
 

@@ -1,6 +1,7 @@
 /** Answers a command that a user typed, or that a button contains. */
 
 import { waitAtMost } from '../../../core/async/promises.ts';
+import type { Card } from '../../../core/cards/card.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { pastedKeyRefusal } from '../../../core/pasted-keys.ts';
 import type { ParseResult } from '../../dispatcher/dispatcher-interface.ts';
@@ -82,9 +83,17 @@ const slowCheckMs = 1_200;
 async function checkMember({ members, clock }: SlackContext, interaction: Interaction): Promise<Actor> {
   const checking = members.check(interaction.claimedUser);
   if ((await waitAtMost(clock, slowCheckMs, checking)) === undefined)
-    await interaction.acknowledger.acknowledge();
+    await interaction.acknowledger.acknowledgeUnsaved(slowCheckCard);
   return checking;
 }
+
+const slowCheckCard: Card = {
+  state: 'working',
+  title: 'Checking your Slack account',
+  lines: [
+    'Slack is slow to respond, so your command hasn’t started yet. Only send it again if no result follows within two minutes.',
+  ],
+};
 
 function askForArguments(
   context: SlackContext,

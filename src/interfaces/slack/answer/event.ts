@@ -51,6 +51,7 @@ async function answerMessage(
       accept: () => true,
       // The command runs even if the acknowledgement fails: the user sees no failure, and redeliveries are dropped.
       acknowledge: () => acknowledger.acknowledge().then(() => true),
+      acknowledgeUnsaved: () => acknowledger.acknowledge().then(() => true),
       recordAnswer(card) {
         // Acknowledge now, because sending the answer can take longer than Slack waits.
         void acknowledger.acknowledge();

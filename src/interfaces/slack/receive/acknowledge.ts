@@ -30,7 +30,8 @@ export class Acknowledger {
   #acknowledged: Promise<boolean> | undefined;
   #answer: Card | undefined;
   #isRefused = false;
-  #isAccepted = false;
+  /** Set once the request is accepted. */
+  #notice: Card | undefined;
   readonly #outcome = Promise.withResolvers<Awaited<AcknowledgementOutcome>>();
 
   /**
@@ -58,12 +59,20 @@ export class Acknowledger {
   }
 
   /**
-   * Rules out a refusal as too slow. Call it before saving the request, because any bot pod may run a saved request.
-   * Returns false if it was already refused.
+   * Acknowledges a request that isn't saved, and is lost if this pod dies. Where the acknowledgement can carry the
+   * notice, the user then has at least been told so.
    */
-  accept(): boolean {
-    this.#isAccepted = !this.#isRefused;
-    return this.#isAccepted;
+  acknowledgeUnsaved(notice: Card): Promise<boolean> {
+    return this.acknowledge(this.#render?.(notice));
+  }
+
+  /**
+   * Replaces a refusal as too slow with this notice. Call it before saving the request, because any bot pod may run a
+   * saved request. Returns false if it was already refused.
+   */
+  accept(notice: Card): boolean {
+    if (!this.#isRefused) this.#notice = notice;
+    return !this.#isRefused;
   }
 
   /** Resolves once the request is acknowledged or refused. */
@@ -94,8 +103,11 @@ export class Acknowledger {
   async refuse(tooSlow: Card): Promise<void> {
     const canCarry = (card: Card): boolean =>
       this.#render !== undefined && fitsAcknowledgement(this.#render(card));
-    const needsNoCard = this.#answer === undefined ? this.#isAccepted : !canCarry(this.#answer);
-    if (this.#acknowledged !== undefined || needsNoCard) {
+    if (this.#answer === undefined && this.#notice !== undefined) {
+      await this.acknowledgeUnsaved(this.#notice);
+      return;
+    }
+    if (this.#acknowledged !== undefined || (this.#answer !== undefined && !canCarry(this.#answer))) {
       await this.acknowledge();
       return;
     }

@@ -211,7 +211,7 @@ describe('a form', () => {
     expect(dispatcher.requests.map(({ command }) => command.name)).toEqual(['secret rotate', 'secret list']);
   });
 
-  test('closes if saving it takes long, and runs once it is saved', async () => {
+  test('is acknowledged if saving it takes long, and runs once it is saved', async () => {
     const { slack, dispatcher } = await openForm('/secret rotate', await startBot({ clock: fastClock(10) }));
     const { receive } = dispatcher;
     const kept = Promise.withResolvers<void>();
@@ -221,7 +221,7 @@ describe('a form', () => {
     };
     await slack.suggest({ user: robin.user, actionId: 'field:target', value: '' });
     const sent = await slack.submit({ user: robin.user, values: { 'field:target': 'home/homarr' } });
-    expect(sent.view).toBeUndefined();
+    expect(sent.kind).toBe('acknowledged');
     const shown = () => visibleMessages(slack, robin.user, robin.channel);
     await expect.poll(shown).toEqual([expect.stringContaining('Saving the request')]);
     kept.resolve();

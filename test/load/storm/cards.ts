@@ -61,6 +61,11 @@ function findFinishedUndo(title = ''): Rollback | undefined {
   return path === undefined ? undefined : { path, version: Number(version) };
 }
 
+/** A request that isn't saved is lost with its pod. This message then stays, and says to send the request again. */
+export function isNotice({ title }: Pick<Card, 'title'>): boolean {
+  return title.startsWith('🔄') && title.includes('send it again if no result follows');
+}
+
 export function quote({ title, requestId, at }: Card): string {
   return `“${title}” (request ${requestId || 'unnamed'}, ${timeOf(at)})`;
 }

@@ -1,6 +1,6 @@
 import { receivedPlaces } from '../../scenarios/bot/everywhere.ts';
 import { findLeaks, type SearchedValue } from '../../scenarios/bot/find-leaks.ts';
-import { type Card, quote, readCards, secretOfPull, timeOf } from './cards.ts';
+import { type Card, isNotice, quote, readCards, secretOfPull, timeOf } from './cards.ts';
 import type { App, Asked, Contradiction, Evidence } from './evidence.ts';
 import { inEveryCluster, stagesOutOfOrder } from './judge-clusters.ts';
 import { wrongHistories } from './judge-history.ts';
@@ -71,11 +71,6 @@ function unanswered({ asked }: Evidence, cards: readonly Card[]): readonly Contr
         ? [{ what: `nobody was told how ${describe(each)} ended`, evidence: `asked at ${timeOf(each.at)}` }]
         : [];
     });
-}
-
-/** A request that isn't saved is lost with its pod. This message then stays, and says to send the request again. */
-function isNotice({ title, text }: Card): boolean {
-  return title.startsWith('🔄') && text.includes('send it again if no result follows');
 }
 
 function isNoticeFor({ by, at }: Asked, card: Card): boolean {

@@ -5,6 +5,7 @@ import { parseArgs } from 'node:util';
 import { waitFor } from '../../../playground/wait-for.ts';
 import { buildBundle } from '../../support/bundle.ts';
 import { isFullRun } from '../../support/sample.ts';
+import { isNotice } from './cards.ts';
 import { askForStatus, clerk, savePolicies } from './clerk.ts';
 import { createDice } from './dice.ts';
 import type { Asked, Evidence } from './evidence.ts';
@@ -154,7 +155,7 @@ function describeFaults(told: ReadonlyMap<string, number>): string {
 function mayChange({ versions, deleted }: Evidence['messages'][number]): boolean {
   const { text = '', at = 0 } = versions.at(-1) ?? {};
   const isWatched = text.startsWith('✅') && Date.now() < at + 3 * crashAfterMs['crashes late'];
-  return !deleted && (text.startsWith('🔄') || isWatched);
+  return !deleted && !isNotice({ title: text }) && (text.startsWith('🔄') || isWatched);
 }
 
 function rotateAll(people: readonly Person[]): Promise<void> {

@@ -1,7 +1,7 @@
 /** Stalls the API server at each request of a change. The outcome must be the one without the stall. */
 
 import { readFileSync } from 'node:fs';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { Received } from '../../../playground/http-stand-in.ts';
 import { startTerminal } from '../../../src/app.ts';
 import { timeoutSignal } from '../../../src/core/async/timer.ts';
@@ -55,7 +55,9 @@ function rotateInSlack(world: SlowWorld, start: () => void): Promise<void> {
 
 async function enterValue(world: SlowWorld, start: () => void): Promise<void> {
   const findLink = () => /http:[\w/.:]+\/value\/[\w-]{43}/.exec(JSON.stringify(world.slack.history))?.[0];
-  await world.say(`/secret set ${app} api-key`);
+  // The page's pod makes fewer requests if it has also run the command, so Slack must always choose the other pod.
+  const random = vi.spyOn(Math, 'random').mockReturnValue(0.999);
+  await world.say(`/secret set ${app} api-key`).finally(() => random.mockRestore());
   await until('the link is shown', () => findLink() !== undefined);
   const body = new FormData();
   body.set('line-0', 'the-entered-value');

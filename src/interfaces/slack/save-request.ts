@@ -1,4 +1,4 @@
-/** Saves a request from Slack, and tells the requester if that takes long. */
+/** Tells the requester if a request from Slack takes long to save. */
 
 import { waitAtMost } from '../../core/async/promises.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';

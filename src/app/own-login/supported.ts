@@ -30,13 +30,18 @@ function findJobOfTheBot(name: string, { target, auto, properties, ...rest }: Ar
   return auto === true ? 'a schedule' : undefined;
 }
 
-/** An own login only records a leak. A dry run shows the bot's plan, and needs no login that can write. */
+/** An own login only records a leak, or withdraws it. A dry run shows the bot's plan, and needs no login that can write. */
 function findJobInLeak(args: Arguments): string | undefined {
-  return ['withdraw', 'replaced', 'dryRun'].some((flag) => args[flag]) ? 'closing a leak' : undefined;
+  return ['replaced', 'dryRun'].some((flag) => args[flag]) ? 'closing a leak' : undefined;
 }
 
 export function isForOwnLogin(name: string, rawArgs: Arguments): boolean {
   return findJobOfTheBot(name, rawArgs) === undefined;
+}
+
+/** Whether the request reports a leak, rather than closing one or showing the bot's plan. */
+export function recordsLeak(name: string, rawArgs: Arguments): boolean {
+  return name === 'secret leaked' && !['withdraw', 'replaced', 'dryRun'].some((flag) => rawArgs[flag]);
 }
 
 export function assertRequestNeedsNoBot(name: string, rawArgs: Arguments): void {

@@ -39,7 +39,7 @@ import type { RunWrite } from '../own-login/copy.ts';
 import { offerOwnLogin } from '../own-login/offer.ts';
 import { openOwnLoginMode } from '../own-login/own-login.ts';
 import { suggestionFormatter } from '../own-login/suggestions.ts';
-import { assertRequestNeedsNoBot, isForOwnLogin } from '../own-login/supported.ts';
+import { assertRequestNeedsNoBot, isForOwnLogin, recordsLeak } from '../own-login/supported.ts';
 import { needsInstallation } from '../read-only/answers.ts';
 import { type CliMode, openReadOnlyMode } from '../read-only/read-only.ts';
 import { readValueFile } from '../value-file.ts';
@@ -82,8 +82,7 @@ export async function dispatch(options: CliOptions): Promise<number> {
 
 function reportsLeakWithoutBot(options: CliOptions): boolean {
   const { name, rawArgs } = previewRequest(commands, options.words);
-  const isReport = name === 'secret leaked' && isForOwnLogin(name, rawArgs);
-  return isReport && options.output === 'text' && hasNoConfiguration(options);
+  return recordsLeak(name, rawArgs) && options.output === 'text' && hasNoConfiguration(options);
 }
 
 /** Only for a command that is sure to ask. Any other leaves what is typed ahead to the shell, unless a question comes up. */

@@ -64,6 +64,23 @@ test('the next step has --no-rollback, until a bot is installed and honours the 
   expect(await withBot(`secret undo ${app} --version 7 --dry-run`)).toContain('reported as leaked');
 });
 
+test('the login that recorded a leak can withdraw it, and an earlier report stays', async () => {
+  const { run, change } = await open();
+  const todo = async () => (await run('secret todo media')).text;
+  await change('secret leaked media/plex claim-token');
+  await change(`secret leaked ${app} api-key`);
+  const preview = await change('secret leaked media --withdraw');
+  expect(preview.text).toMatch(/--withdraw --confirm.* --own-login/);
+  expect(await todo()).toMatch(/api-key.*has leaked/);
+  const { code, text } = await change('secret leaked media --withdraw --confirm');
+  expect(text).toContain('withdrew the report');
+  expect(text).not.toContain('revoke it there now');
+  expect(code).toBe(0);
+  const after = await todo();
+  expect(after).not.toMatch(/api-key.*has leaked/);
+  expect(after).toMatch(/claim-token.*has leaked/);
+});
+
 test('after a vendor’s key is revoked, its set has --no-rollback', async () => {
   const { change } = await open();
   await change('secret leaked media/plex claim-token');

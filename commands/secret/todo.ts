@@ -21,6 +21,7 @@ import {
   nothingChecked,
   noWorkCard,
   uncheckedPodLines,
+  uncomparedPathLines,
   workCard,
   workLines,
 } from '../../src/workflows/todo/cards.ts';
@@ -162,8 +163,10 @@ async function openCard(
   const lines = [...crashLines(overviews, namespace), ...apps.lines];
   if (found.length === 0) {
     const card = noWorkCard(closeSurvey(survey));
-    // A warning would change the exit code of a script that may not list pods.
-    const isUnsure = card.state === 'info' && uncheckedPodLines(overviews).length > 0;
+    // A warning would change the exit code of a script that may not list pods or keys.
+    const isUnsure =
+      card.state === 'info' &&
+      [...uncheckedPodLines(overviews), ...uncomparedPathLines(overviews)].length > 0;
     const title = isUnsure ? 'Found no open items, but couldn’t check every app' : card.title;
     return { ...card, title, lines, ...(apps.actions.length > 0 && { actions: apps.actions }) };
   }

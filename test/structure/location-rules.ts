@@ -41,7 +41,6 @@ const byReason = {
   ],
   keepAnEncryptionKeyFromBeingLost: [
     'src/features/unread-paths/advice.ts',
-    'src/keys/catalog/path-facts.ts',
     'src/keys/selection/removed.ts',
   ],
   judgeAValueThatIsEnteredOrWritten: [

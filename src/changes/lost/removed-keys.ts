@@ -12,7 +12,7 @@ import type { Dated } from '../../keys/metadata/dates.ts';
 import { hasOutsideWrites } from '../../keys/metadata/values/records.ts';
 import { includesKey } from '../../keys/selection/missing.ts';
 import type { UsagePorts } from '../../keys/selection/names-in-use.ts';
-import { type FormerKey, isExtractedAs, readFormerKeys } from '../../keys/selection/removed.ts';
+import { type FormerKey, isExtractedAs, readFormerKeys, takesWhole } from '../../keys/selection/removed.ts';
 import { consumersOfReaders, type ObservedConsumer, observeConsumers } from '../delivery/observe-pods.ts';
 import { newestVersion } from '../holders/newest-value.ts';
 import { isBehind, reliesOnRereading } from '../holders/workload-values.ts';
@@ -73,12 +73,6 @@ export function removedAmong(
   );
   const protectsData = (key: KeyName): boolean => mayBeMarked.includes(key) || suspected.includes(key);
   return taken.map((each) => ({ ...each, path, protectsData: protectsData(each.key) }));
-}
-
-function takesWhole({ reads }: SyncedSecret, path: VaultPath): boolean {
-  return reads.some(
-    (read) => read.path === path && read.property === undefined && read.version === undefined,
-  );
 }
 
 /** Whether the workload uses the key, and requires it or may have started before someone else removed it. */

@@ -28,7 +28,7 @@ import { LeakedPaths } from '../records/leaked-paths.ts';
 import { RolePolicies, type RolePolicy, roleRotationPolicy } from '../records/role-policies.ts';
 import type { WorkerPort } from '../selection/issuer-entries.ts';
 import type { Catalog, CatalogRole } from './catalog.ts';
-import { type PathFacts, readPathFacts, withOpenLeaks } from './path-facts.ts';
+import { lacksComparison, type PathFacts, readPathFacts, withOpenLeaks } from './path-facts.ts';
 import { type Coverage, type Freshness, joinCoverage, ReadCache } from './read-cache.ts';
 
 type ReadSummary = Pick<Coverage, 'checked' | 'unreadable' | 'why'>;
@@ -153,8 +153,9 @@ export class MetadataCache {
     const source = { clock, writeCount: (path: string) => vault.writeCount(path) };
     this.#paths = new ReadCache<VaultPath, PathFacts>({
       ...source,
-      read: async ([path], before, call) => {
-        const facts = await readPathFacts(vault, path, before, call);
+      isIncomplete: (facts, [path, readers]) => lacksComparison(facts, { path, readers }),
+      read: async ([path, readers], before, call) => {
+        const facts = await readPathFacts(vault, { path, readers }, before, call);
         if (before !== undefined && findErasedRecords(before.metadata, facts.metadata).length > 0) {
           erased.set(path, { before, ...erased.get(path) });
           this.onErased?.();

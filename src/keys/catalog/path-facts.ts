@@ -3,17 +3,16 @@
 import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
-import type { SecretMetadata, Vault } from '../../core/ports/vault.ts';
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type { KeyPath, SecretMetadata, Vault } from '../../core/ports/vault.ts';
 import { historyOf, type Value } from '../metadata/history.ts';
-import { markedEncryptionKeys } from '../metadata/locations.ts';
 import { type PackedMetadata, packMetadata, unpackMetadata } from '../metadata/packed.ts';
 import type { RotationPolicy } from '../metadata/rotation-policy.ts';
 import { previewHistory } from '../metadata/update.ts';
 import { openLeaksPatch, type PastLeak } from '../metadata/values/past-leaks.ts';
 import { existingKeys } from '../selection/existing.ts';
 import { findLeaves } from '../selection/nested.ts';
-import { type FormerKey, readFormerKeys } from '../selection/removed.ts';
-import { pathStateOf } from '../state/path.ts';
+import { comparesAlike, type FormerKey, readFormerKeys, takesWhole } from '../selection/removed.ts';
 
 export interface PathFacts {
   readonly metadata: SecretMetadata;
@@ -22,16 +21,26 @@ export interface PathFacts {
   readonly keys: readonly Value[];
   /** The other keys of that version, whose names Chatelaine doesn't accept. */
   readonly unsupportedKeys?: readonly string[] | undefined;
-  /** Only known if the bot has delivered an earlier version, or a marked encryption key is missing. */
+  /** Only known if an ExternalSecret takes the whole path. One that names a removed key fails to sync instead. */
   readonly formerKeys?: readonly FormerKey[] | undefined;
+  /** Why an older version couldn't be compared, so that `formerKeys` may lack a key. */
+  readonly comparisonProblem?: string | undefined;
   /** Why the names of the keys couldn't be read. */
   readonly keysProblem?: string | undefined;
 }
 
-/** Makes one request, and more for the keys if there is a new version. Throws the errors of `Vault.metadata`. */
+interface UsedPath {
+  readonly path: VaultPath;
+  readonly readers: readonly SyncedSecret[];
+}
+
+/**
+ * Makes one request. It lists the keys only if there is a new version, and those of older versions only if the last
+ * comparison is out of date. Throws the errors of `Vault.metadata`.
+ */
 export async function readPathFacts(
   vault: Pick<Vault, 'metadata' | 'versionKeys'>,
-  path: VaultPath,
+  { path, readers }: UsedPath,
   previous: PathFacts | undefined,
   call: Call,
 ): Promise<PathFacts> {
@@ -40,24 +49,51 @@ export async function readPathFacts(
     previous && previous.keysProblem === undefined && isSameVersion(previous.metadata, metadata)
       ? previous
       : undefined;
+  const lister = listingCurrentOnce(vault, metadata);
   return attempt(call, async () => {
     const keys = same
       ? { names: same.keys.map(({ key }) => key), unsupported: same.unsupportedKeys }
-      : findLeaves(await existingKeys(vault, path, call));
-    const baseline = baselineOf(metadata, keys.names);
-    if (baseline === '') return new CompactFacts(metadata, keys);
-    const isKnown = same && baselineOf(same.metadata, keys.names) === baseline;
-    const former = isKnown ? same.formerKeys : await readFormerKeys({ vault, call }, { path, metadata });
-    return new CompactFacts(metadata, { ...keys, former });
+      : findLeaves(await existingKeys(lister, path, call));
+    // Each user sees other readers, so an earlier caller may still need the comparison.
+    if (previous?.formerKeys === undefined && !isTakenWhole({ path, readers }))
+      return new CompactFacts(metadata, keys);
+    if (same?.formerKeys && same.comparisonProblem === undefined && comparesAlike(same.metadata, metadata))
+      return new CompactFacts(metadata, { ...keys, former: same.formerKeys });
+    const refusals: string[] = [];
+    const former = await readFormerKeys({ vault: lister, call }, { path, metadata }, ({ problem }) =>
+      refusals.push(problem),
+    );
+    return new CompactFacts(metadata, { ...keys, former, comparisonProblem: refusals[0] });
   }).recover((error) => new CompactFacts(metadata, { names: [], problem: error.problem }));
 }
 
-/** Identifies what a removal is judged by. Without it, the first scan would list every version of every path. */
-function baselineOf(metadata: SecretMetadata, names: readonly KeyName[]): string {
-  return [
-    pathStateOf(metadata).delivered,
-    ...markedEncryptionKeys(metadata).filter((key) => !names.includes(key)),
-  ].join();
+/** Whether the facts were read for other ExternalSecrets, which needed no comparison of versions. */
+export function lacksComparison({ formerKeys, keysProblem }: PathFacts, used: UsedPath): boolean {
+  return formerKeys === undefined && keysProblem === undefined && isTakenWhole(used);
+}
+
+/** Why a removed key that matters to these ExternalSecrets may have been missed. */
+export function comparisonProblemOf(used: UsedPath & { readonly facts: PathFacts }): string | undefined {
+  const problem = used.facts.keysProblem ?? used.facts.comparisonProblem;
+  return problem !== undefined && isTakenWhole(used) ? problem : undefined;
+}
+
+function isTakenWhole({ path, readers }: UsedPath): boolean {
+  return readers.some((each) => takesWhole(each, path));
+}
+
+/** The comparison includes the current version, whose keys have usually just been listed. */
+function listingCurrentOnce(
+  vault: Pick<Vault, 'versionKeys'>,
+  { currentVersion }: SecretMetadata,
+): Pick<Vault, 'versionKeys'> {
+  let current: Promise<readonly KeyPath[]> | undefined;
+  return {
+    versionKeys: (path, version, call) =>
+      version === 'current' || version === currentVersion
+        ? (current ??= vault.versionKeys(path, version, call))
+        : vault.versionKeys(path, version, call),
+  };
 }
 
 export function withOpenLeaks(facts: PathFacts, open: readonly PastLeak[]): PathFacts {
@@ -74,8 +110,11 @@ interface Keys {
   readonly names: readonly KeyName[];
   readonly unsupported?: readonly string[] | undefined;
   readonly former?: PathFacts['formerKeys'];
+  readonly comparisonProblem?: string | undefined;
   readonly problem?: string;
 }
+
+const noFormerKeys: readonly FormerKey[] = [];
 
 /** The cache holds ten thousand of these. Lists need the values and policies, so only the metadata is packed. */
 class CompactFacts implements PathFacts {
@@ -87,10 +126,11 @@ class CompactFacts implements PathFacts {
   readonly unsupportedKeys: readonly string[] | undefined;
   readonly keysProblem: string | undefined;
   readonly formerKeys: PathFacts['formerKeys'];
+  readonly comparisonProblem: string | undefined;
   readonly #packed: PackedMetadata;
   readonly #partlyVerified: SecretMetadata['partlyVerified'];
 
-  constructor(metadata: SecretMetadata, { names, unsupported, former, problem }: Keys) {
+  constructor(metadata: SecretMetadata, { names, unsupported, former, comparisonProblem, problem }: Keys) {
     const history = historyOf(metadata);
     const share = sharing();
     this.policies = history.policies(names).map(share);
@@ -99,7 +139,8 @@ class CompactFacts implements PathFacts {
       return Object.assign(value, { changedAt: share(value.changedAt), policy: share(value.policy) });
     });
     this.unsupportedKeys = unsupported?.length === 0 ? undefined : unsupported;
-    this.formerKeys = former?.length === 0 ? undefined : former;
+    this.formerKeys = former?.length === 0 ? noFormerKeys : former;
+    this.comparisonProblem = comparisonProblem;
     this.keysProblem = problem;
     this.#packed = packMetadata(metadata);
     this.#partlyVerified = metadata.partlyVerified;

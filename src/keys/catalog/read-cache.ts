@@ -84,6 +84,8 @@ interface Entry<Value> {
 interface Source<Path extends string, Value> {
   readonly clock: Clock;
   readonly writeCount: (path: Path) => number;
+  /** Whether these ExternalSecrets need more than was read for others. */
+  readonly isIncomplete?: (value: Value, wanted: Wanted<Path>) => boolean;
   /** Throws vault-missing if the path doesn't exist. */
   readonly read: (wanted: Wanted<Path>, previous: Value | undefined, call: Call) => Promise<Value>;
 }
@@ -184,11 +186,13 @@ export class ReadCache<Path extends string, Value> {
     return { found, ...counts, why, unread, ageMs: now - oldest };
   }
 
-  /** Returns the path's entry, unless there is a sign that the path has changed since. */
-  #validEntry([path, readers]: Wanted<Path>): Entry<Value> | undefined {
+  /** Returns the path's entry, unless there is a sign that the path has changed since, or it is incomplete. */
+  #validEntry(wanted: Wanted<Path>): Entry<Value> | undefined {
+    const [path, readers] = wanted;
     const entry = this.#entries.get(path);
     if (entry?.writeCount !== this.#source.writeCount(path)) return undefined;
-    const { syncs } = entry;
+    const { syncs, value } = entry;
+    if (value !== undefined && this.#source.isIncomplete?.(value, wanted)) return undefined;
     const isKnown = (sync: string): boolean => (typeof syncs === 'string' ? syncs === sync : syncs.has(sync));
     return readers.every((reader) => isKnown(syncOf(reader))) ? entry : undefined;
   }

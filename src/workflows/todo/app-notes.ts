@@ -9,7 +9,7 @@ import type { ResultFacts } from '../../core/result/schema.ts';
 import { nameOrCount, plural } from '../../core/text.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
-import { uncheckedPodLines } from './cards.ts';
+import { uncheckedPodLines, uncomparedPathLines } from './cards.ts';
 import type { FailingApp, Overview } from './overview.ts';
 
 /** Keeps one entry for each workload. */
@@ -30,7 +30,7 @@ export function unexplainedFailures(overviews: readonly Overview[]): readonly Fa
   );
 }
 
-/** Counts the outdated workloads, with a button for one of them, and says which workloads weren't checked. */
+/** Counts the outdated workloads, with a button for one of them, and says what wasn't checked. */
 export function appNotes(overviews: readonly Overview[]): Required<Pick<Card, 'lines' | 'actions'>> {
   const outdated = overviews.flatMap((each) => each.outdated);
   const names = [...new Set(outdated.map(({ workload }) => formatWorkload(workload)))];
@@ -42,6 +42,7 @@ export function appNotes(overviews: readonly Overview[]): Required<Pick<Card, 'l
         ? []
         : [`${nameOrCount(names, 'workload')} ${verb} still using an older value.`]),
       ...uncheckedPodLines(overviews),
+      ...uncomparedPathLines(overviews),
       ...(overviews.some(({ survey }) => survey.skipped.length > 0) ? [skippedLine()] : []),
     ],
     actions:

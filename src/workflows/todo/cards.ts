@@ -5,6 +5,8 @@ import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card, Text } from '../../core/cards/card.ts';
 import type { Closed } from '../../core/evidence.ts';
 import { count, plural } from '../../core/text.ts';
+import type { Catalog } from '../../keys/catalog/catalog.ts';
+import { comparisonProblemOf } from '../../keys/catalog/path-facts.ts';
 import { nextActions } from './actions.ts';
 import type { WorkItem } from './items.ts';
 import { distinctProblems } from './problems.ts';
@@ -46,6 +48,17 @@ export function noWorkCard(closed: Closed | undefined): Card {
 export function uncheckedPodLines(lists: readonly { readonly survey: AppSurvey }[]): readonly string[] {
   const missed = new Set(lists.flatMap(({ survey }) => survey.unchecked)).size;
   return missed === 0 ? [] : [`Couldn’t check the pods of ${count(missed, 'workload')}.`];
+}
+
+/** A write may have removed an encryption key from these paths. */
+export function uncomparedPathLines(lists: readonly { readonly catalog: Catalog }[]): readonly string[] {
+  const problems = lists
+    .flatMap(({ catalog }) => catalog.paths.map(comparisonProblemOf))
+    .filter((each) => each !== undefined);
+  const [why] = problems;
+  return why === undefined
+    ? []
+    : [`Couldn’t check ${count(problems.length, 'Vault path')} for removed keys: ${why}.`];
 }
 
 export const nothingChecked =

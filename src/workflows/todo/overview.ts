@@ -3,12 +3,14 @@
 import { findOutdated } from '../../changes/apps/outdated.ts';
 import { type AppSurvey, observedIn } from '../../changes/apps/survey.ts';
 import { findHealthProblem, type HealthLimits } from '../../changes/delivery/observe-pods.ts';
+import { formatWorkload } from '../../changes/delivery/state.ts';
 import type { ReadingContext } from '../../changes/reading/servers.ts';
 import { isGuessedGap } from '../../changes/references/stuck.ts';
 import type { Clock } from '../../core/clock.ts';
 import { type FailureReason, isFailure } from '../../core/reasons/pods.ts';
 import type { Context } from '../../engine/operation.ts';
 import { type Consumer, pathsOf } from '../../engine/permissions/visible-secrets.ts';
+import { comparisonProblemOf } from '../../keys/catalog/path-facts.ts';
 import type { Freshness } from '../../keys/catalog/read-cache.ts';
 import { markChecksInProgress } from './checks-in-progress.ts';
 import type { WorkKind } from './kinds.ts';
@@ -60,12 +62,31 @@ export async function readOverview(
     markChecksInProgress(context, work.open),
     findOutdated(context, candidates, work.catalog),
   ]);
+  const atRisk = mayLoseKey(work);
   return {
     ...work,
     open,
     failing,
-    outdated: outdated.map((each) => ({ ...each, maySync: maySync(context, each) })),
+    outdated: outdated.map((each) => ({
+      ...each,
+      maySync: !atRisk.has(formatWorkload(each.workload)) && maySync(context, each),
+    })),
   };
+}
+
+/** The workloads that a restart may cost an encryption key, whichever of their secrets is synced. */
+function mayLoseKey({ open, catalog, survey }: WorkList): ReadonlySet<string> {
+  const readers = new Set(
+    [
+      ...open.filter(({ kind }) => kind === 'key-removed'),
+      ...catalog.paths.filter((each) => comparisonProblemOf(each) !== undefined),
+    ].flatMap((each) => each.readers),
+  );
+  return new Set(
+    survey.consumers
+      .filter(({ reader }) => readers.has(reader))
+      .map(({ workload }) => formatWorkload(workload)),
+  );
 }
 
 export function findFailing(

@@ -15,7 +15,7 @@ import type { Freshness } from '../../keys/catalog/read-cache.ts';
 import { readUnrecordedWrites } from '../../keys/catalog/unrecorded-writes.ts';
 import type { ProposalServices } from '../proposals/services.ts';
 import { secretsAwaitingValues } from '../proposals/stored-proposals.ts';
-import { uncheckedPodLines } from './cards.ts';
+import { uncheckedPodLines, uncomparedPathLines } from './cards.ts';
 import { type FailingSecret, findWork, type TodoSource, type WorkItem } from './items.ts';
 import { readObjectWork } from './leaked-objects.ts';
 import { byUrgency } from './order.ts';
@@ -105,6 +105,7 @@ export async function readAllWork(
     gaps: [
       ...gapLines(work.catalog),
       ...uncheckedPodLines([work]),
+      ...uncomparedPathLines([work]),
       ...work.gaps,
       ...objects.gaps,
       ...orphaned.gaps,

@@ -37,10 +37,12 @@ function putSecret(namespace: string, spec = {}, annotations = {}): void {
   });
 }
 
+/** Without keys, the workload takes the whole Secret. */
 function putWorkload(namespace: string, keys: readonly string[], secret = 'shop'): void {
   const labels = { app: 'shop' };
   const env = keys.map((key) => ({ name: key, valueFrom: { secretKeyRef: { name: secret, key } } }));
-  const containers = [{ name: 'app', image: 'registry.example/shop:1', env }];
+  const uses = keys.length === 0 ? { envFrom: [{ secretRef: { name: secret } }] } : { env };
+  const containers = [{ name: 'app', image: 'registry.example/shop:1', ...uses }];
   world.kubernetes.put({
     apiVersion: 'apps/v1',
     kind: 'Deployment',
@@ -98,6 +100,25 @@ test('a key that a write dropped is in every view, and a dismissal ends when the
   expect(await textOf('undo dropped/shop --version 1 --dry-run')()).not.toContain('needs SESSION_SECRET');
   await remove('dropped');
 });
+
+test.each(['untouched', 'rotated'])(
+  'an encryption key that a write dropped is in every view, and the list offers no sync: %s',
+  async (name) => {
+    await write(name, { password: 'first', ENCRYPTION_KEY: 'first-key' });
+    putWorkload(name, []);
+    await expect.poll(() => world.kubernetes.valuesOf(`${name}/shop`), soon).toContain('first-key');
+    if (name === 'rotated') {
+      const { text } = await ask(world, `/secret rotate ${name}/shop password --location vault-only`);
+      expect(text).toContain('Rotated');
+    }
+    await write(name, { password: 'by-hand' });
+    await expectEveryView(name, 'ENCRYPTION_KEY');
+    expect(await textOf(`status ${name}/shop`)()).toMatch(/removed.*ENCRYPTION_KEY/);
+    const { entry } = await ask(world, `/secret list ${name}`);
+    expect(buttonsOf(entry).map(({ text }) => text.text)).not.toContain(`Sync ${name}/shop`);
+    await remove(name);
+  },
+);
 
 test('a deleted path isn’t a missing key, because the Secret keeps it', async () => {
   await deploy('deleted');

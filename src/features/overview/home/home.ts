@@ -30,7 +30,7 @@ import {
   taskCard,
 } from '../../../workflows/review/home.ts';
 import { appNotes } from '../../../workflows/todo/app-notes.ts';
-import { nothingChecked, showAllWork } from '../../../workflows/todo/cards.ts';
+import { nothingChecked, showAllWork, uncomparedPathLines } from '../../../workflows/todo/cards.ts';
 import type { WorkSource } from '../../../workflows/todo/read.ts';
 import {
   type HomeMount,
@@ -134,7 +134,11 @@ export class HomePages implements Homes {
     const { tasks, notes } = await this.#tasks(actor, work, call);
     const { checked = [], overviews = [] } = work ?? {};
     const unseen = overviews.flatMap(({ survey }) => [...survey.unchecked, ...survey.skipped.slice(0, 1)]);
-    const closed = closeSurvey({ found: tasks, checked, gaps: [...notes, ...unseen] });
+    const closed = closeSurvey({
+      found: tasks,
+      checked,
+      gaps: [...notes, ...unseen, ...uncomparedPathLines(overviews)],
+    });
     const apps = appNotes(overviews);
     const more = tasks.length - maxTasks;
     const headline = taskHeadline(tasks, isCalm ? closed : undefined);

@@ -158,6 +158,8 @@ test.each([
 
 test.each([
   ['DATA_KEY', true, marked],
+  ['N8N_ENCRYPTION_KEY', true, {}],
+  ['SMTP_PASSWORD', false, {}],
   ['N8N_ENCRYPTION_KEY', true, { 'chatelaine-proven': 'v1' }],
   ['SMTP_PASSWORD', false, { 'chatelaine-proven': 'v1' }],
 ])('%s is on the to-do list until a sync: %s', async (key, isListed, custom) => {
@@ -165,4 +167,27 @@ test.each([
   expect(wordsOf(await harness.ask('secret todo')).includes(key)).toBe(isListed);
   await harness.ask(`secret sync ${path} --restart`, shell);
   expect((await harness.ask('secret todo')).title).toBe('No open items');
+});
+
+test.each([
+  ['an older version', (version) => version === 1],
+  ['any version', () => true],
+])(
+  'the to-do list says if it may not list the keys of %s, keeps its colour, and offers no sync',
+  async (_, isDenied) => {
+    const { harness } = withoutKey('N8N_ENCRYPTION_KEY', {});
+    const read = harness.vault.versionKeys.bind(harness.vault);
+    vi.spyOn(harness.vault, 'versionKeys').mockImplementation((at, version, ...rest) =>
+      isDenied(version) ? Promise.reject(fault('vault-denied')) : read(at, version, ...rest),
+    );
+    const card = await harness.ask('secret todo apps');
+    expect([card.state, card.title]).toEqual(['info', 'Found no open items, but couldn’t check every app']);
+    expect(wordsOf(card)).toContain('Couldn’t check 1 Vault path for removed keys');
+    expect(card.actions).toBeUndefined();
+  },
+);
+
+test('the list offers no sync of another secret that would restart the app without its key', async () => {
+  const { actions } = await withoutKey('N8N_ENCRYPTION_KEY', {}).harness.ask('secret list apps');
+  expect(actions.filter(({ label }) => label.startsWith('Sync'))).toEqual([]);
 });

@@ -15,7 +15,12 @@ import { freshnessLines, gapLines } from '../../src/keys/catalog/catalog.ts';
 import { joinCoverage } from '../../src/keys/catalog/read-cache.ts';
 import { freezeLines } from '../../src/workflows/freeze/status-lines.ts';
 import { itemsWithButtons, mayWorkOn, nextActions } from '../../src/workflows/todo/actions.ts';
-import { appNotes, outdatedFacts, unexplainedFailures } from '../../src/workflows/todo/app-notes.ts';
+import {
+  appNotes,
+  describeWaiting,
+  outdatedFacts,
+  unexplainedFailures,
+} from '../../src/workflows/todo/app-notes.ts';
 import {
   maxWorkLines,
   nothingChecked,
@@ -164,10 +169,9 @@ async function openCard(
   if (found.length === 0) {
     const card = noWorkCard(closeSurvey(survey));
     // A warning would change the exit code of a script that may not list pods or keys.
-    const isUnsure =
-      card.state === 'info' &&
-      [...uncheckedPodLines(overviews), ...uncomparedPathLines(overviews)].length > 0;
-    const title = isUnsure ? 'Found no open items, but couldn’t check every app' : card.title;
+    const isUnsure = [...uncheckedPodLines(overviews), ...uncomparedPathLines(overviews)].length > 0;
+    const doubt = describeWaiting(overviews) ?? (isUnsure && 'couldn’t check every app');
+    const title = card.state === 'info' && doubt ? `Found no open items, but ${doubt}` : card.title;
     return { ...card, title, lines, ...(apps.actions.length > 0 && { actions: apps.actions }) };
   }
   const card = workCard(found, context.clock.now());

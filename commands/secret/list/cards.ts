@@ -22,7 +22,12 @@ import { describeUnmanaged } from '../../../src/keys/catalog/unmanaged-secrets.t
 import type { Value } from '../../../src/keys/metadata/history.ts';
 import { needsRotation } from '../../../src/keys/metadata/locations.ts';
 import { describePolicyStart } from '../../../src/workflows/rotation/schedule/policy-cards.ts';
-import { appNotes, distinctWorkloads, unexplainedFailures } from '../../../src/workflows/todo/app-notes.ts';
+import {
+  appNotes,
+  describeWaiting,
+  distinctWorkloads,
+  unexplainedFailures,
+} from '../../../src/workflows/todo/app-notes.ts';
 import { workLines } from '../../../src/workflows/todo/cards.ts';
 import { withFirstSteps } from '../../../src/workflows/todo/deferred-steps.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
@@ -169,8 +174,10 @@ async function summarise(listing: Listing, call: Call): Promise<Summary> {
     ...(values === 0 ? [] : [`${count(values, 'value')} ${plural(values, 'needs', 'need')} attention`]),
   ];
   const conjunction = health.notSyncing.size + health.waiting.size === 0 ? 'but' : 'and';
+  const doubt = describeWaiting(catalogs);
+  const rest = problems.length > 0 ? problems.join(' and ') : doubt && `Chatelaine ${doubt}`;
   return {
-    title: `${syncSummary(listing)}${problems.length === 0 ? '' : `, ${conjunction} ${problems.join(' and ')}`}`,
+    title: `${syncSummary(listing)}${rest === undefined ? '' : `, ${conjunction} ${rest}`}`,
     lines: [
       ...reasonsOf(
         unexplainedFailures(catalogs).map(({ workload, reason }) => ({

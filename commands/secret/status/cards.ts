@@ -32,7 +32,7 @@ import { describeSimilarKey, isFailingSecret, mayLackValues } from '../../../src
 import { maxOfferedKeys } from '../../../src/workflows/new-values/request.ts';
 import { allHolders, type StatusInventory } from './inventory.ts';
 import type { PathStatus } from './reads.ts';
-import { causeOf, unmetTitle } from './references.ts';
+import { causeOf, unmetTitle, waitingTitle } from './references.ts';
 
 /**
  * Renames the field `Keys` to `Properties` for JSON output. Earlier releases used that label, and scripts may depend
@@ -216,21 +216,37 @@ function failingTitle(name: string, verdict: Verdict, canSee: Visibility): strin
   return `${name}: ${nameOrCount(names, 'workload')} ${plural(names.length, 'is', 'are')} failing`;
 }
 
+/** The workloads that lack a key or a Secret, and the pods that may. */
+type Lacks = Readonly<Record<'unmet' | 'waiting', Inventory>>;
+
 /** A key that an app doesn't get explains its failure, and a lost value explains the missing key. */
 function headlineOf(
-  { name }: Secret,
+  { name, target }: Secret,
   {
     verdict,
     canSee,
     paths,
     unmet,
-  }: { verdict: Verdict; canSee: Visibility; paths: readonly PathStatus[]; unmet: Inventory },
+    waiting,
+  }: Lacks & { verdict: Verdict; canSee: Visibility; paths: readonly PathStatus[] },
 ): string | undefined {
   const visible = paths.some(({ lost }) => lost?.isCertain)
     ? []
     : unmet.filter((each) => isVisible(each, canSee));
+  const isOnlyDoubt =
+    verdict.outcome === 'unverified' && !isNotReady(target) && !paths.some(({ lost }) => lost);
   const certain = visible.filter(({ reason }) => !isGuessedGap(reason));
-  return unmetTitle(name, certain) ?? failingTitle(name, verdict, canSee) ?? unmetTitle(name, visible);
+  return (
+    unmetTitle(name, certain) ??
+    failingTitle(name, verdict, canSee) ??
+    unmetTitle(name, visible) ??
+    (isOnlyDoubt
+      ? waitingTitle(
+          name,
+          waiting.filter((each) => isVisible(each, canSee)),
+        )
+      : undefined)
+  );
 }
 
 export function visibilityOf({ permissions, actor }: CommandContext, secret: Secret): Visibility {
@@ -316,8 +332,9 @@ export function statusCard(
   {
     hasLastCopies,
     unmet,
+    waiting,
     ...inventory
-  }: StatusInventory & { readonly hasLastCopies: boolean; readonly unmet: Inventory },
+  }: StatusInventory & Lacks & { readonly hasLastCopies: boolean },
 ): Card {
   const { name, target, readers } = visibleSecret(context, secret);
   const canSee = visibilityOf(context, secret);
@@ -342,15 +359,24 @@ export function statusCard(
       isBroken,
     }),
     title:
-      headlineOf(secret, { verdict, canSee, paths, unmet }) ??
-      titleOf(secret, notReady, { own: verdict, whole }, paths),
+      headlineOf(secret, {
+        verdict,
+        canSee,
+        paths,
+        unmet,
+        waiting,
+      }) ?? titleOf(secret, notReady, { own: verdict, whole }, paths),
     lines: [
       ...paths.flatMap(({ similar = [], removed = [] }) => [...similar, ...removed]),
       // If keys are missing from Vault, show those instead of the sync failures, because they are the cause.
       ...(missing.length > 0
         ? [
             ...missing,
-            ...reasonsOf([...withoutSecret(ownReaders), ...visibleFailing(verdict, canSee)]),
+            ...reasonsOf([
+              ...withoutSecret(ownReaders),
+              ...visibleFailing(verdict, canSee),
+              ...[...unmet, ...waiting].filter((each) => isVisible(each, canSee)),
+            ]),
             ...staleCacheLines(context.cluster),
           ]
         : [

@@ -1,5 +1,6 @@
 /** Presents, for `secret status`, the values that don't get from the Secret to the app. */
 
+import { findStalled } from '../../../src/changes/apps/stalled.ts';
 import { surveyApps } from '../../../src/changes/apps/survey.ts';
 import { findUnmet, type UnmetReference } from '../../../src/changes/apps/unmet.ts';
 import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
@@ -13,7 +14,7 @@ import type { MissingKeyCause } from '../../../src/core/reasons/references.ts';
 import { listKeys } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 
-export function unmetHolders(unmet: readonly UnmetReference[]): Inventory {
+export function unmetHolders(unmet: readonly Pick<UnmetReference, 'workload' | 'reason'>[]): Inventory {
   return unmet.map(({ workload: { kind, namespace, name }, reason }) =>
     otherHolder(unverifiableHolder({ kind, namespace, name, reason })),
   );
@@ -28,8 +29,9 @@ export async function withStuckPods(
   const namespace = QualifiedNamespace.safeParse(target.split('/')[0]).data;
   if (namespace === undefined || !isKnownError(error, 'no-such-secret')) return error;
   const secrets = context.secrets.all(namespace);
-  const survey = await surveyApps(context, { secrets, includes: () => true }, 'unready');
-  const unmet = findUnmet(context, survey, () => undefined).filter(({ secret }) =>
+  const survey = await surveyApps(context, { secrets, includes: () => true }, 'namespace');
+  const certain = findUnmet(context, survey, () => undefined);
+  const unmet = [...certain, ...findStalled(context, survey, () => undefined, certain)].filter(({ secret }) =>
     target.endsWith(`/${secret}`),
   );
   if (unmet.length === 0) return error;
@@ -60,6 +62,10 @@ export function unmetTitle(name: string, [first]: Inventory): string | undefined
   return first.reason?.code === 'template-ignores-values'
     ? `${name}: no value from Vault reaches its Secret`
     : `${name}: ${first.name} is waiting for a Secret`;
+}
+
+export function waitingTitle(name: string, [first]: Inventory): string | undefined {
+  return first && `${name}: can’t tell whether ${first.name} can start`;
 }
 
 export function causeOf({ reason }: Holder): MissingKeyCause | undefined {

@@ -1,6 +1,7 @@
 /** `secret status`: reports whether every workload has the latest version of a secret. */
 
 import { z } from 'zod';
+import type { UnmetReference } from '../../../src/changes/apps/unmet.ts';
 import { noteSyncOutages } from '../../../src/changes/delivery/plan/outages.ts';
 import { readActiveUser } from '../../../src/changes/holders/active-user.ts';
 import type { Card, CommandReply } from '../../../src/core/cards/card.ts';
@@ -14,6 +15,7 @@ import { secretsAwaitingValues } from '../../../src/workflows/proposals/stored-p
 import { readWorkOn } from '../../../src/workflows/todo/open-work.ts';
 import { workFacts } from '../../../src/workflows/todo/wording.ts';
 import { awaitingValueCard, jsonPartsOf, statusCard, visibleSecret } from './cards.ts';
+import { readCausesElsewhere } from './causes.ts';
 import { certificateFacts, statusFacts, unsignedSources } from './facts.ts';
 import { takeInventory } from './inventory.ts';
 import { readLastCopies, withLastCopies } from './last-copies.ts';
@@ -77,9 +79,10 @@ export const status = defineCommand({
       if (isKnownError(error)) return undefined;
       throw error;
     });
-    const [copies, work, ...paths] = await Promise.all([
+    const [copies, work, elsewhere, ...paths] = await Promise.all([
       readLastCopies(context, visibleSecret(context, secret).readers),
       readWorkOn(context, secret),
+      readCausesElsewhere(context, secret),
       ...secret.paths.map((path) => readPath(context, secret, path)),
       ...secret.staticRoles.map((role) => readStaticRole(context, role, activeUser)),
       ...secret.dynamicRoles.map((role) => readDynamicRole(context, secret, role)),
@@ -92,20 +95,35 @@ export const status = defineCommand({
     const isUnused = inCluster.others.some(
       (each) => each.reason?.code === 'no-workload-found' && !inCluster.neighbours.has(each),
     );
-    const unmet = unmetHolders(work.unmet.filter(({ readers }) => isUnused || readers.length > 0));
+    const isRelated = ({ readers }: Pick<UnmetReference, 'readers'>): boolean =>
+      isUnused || readers.length > 0;
+    const unmet = unmetHolders(work.unmet.filter(isRelated));
+    const waiting = unmetHolders(work.waiting.filter(isRelated));
     const inventory = {
       ...inCluster,
-      others: [...withUnmet(unmet, inCluster.others), ...loginHolders(context, secret.name, work)],
+      others: [
+        ...withUnmet([...unmet, ...waiting], inCluster.others),
+        ...loginHolders(context, secret.name, work),
+      ],
     };
     const card = isWaiting
       ? awaitingValueCard(secret, paths)
       : whileBeingChecked(
-          statusCard(context, secret, paths, { ...inventory, unmet, hasLastCopies: copies.length > 0 }),
+          statusCard(context, secret, paths, {
+            ...inventory,
+            unmet,
+            waiting,
+            hasLastCopies: copies.length > 0,
+          }),
           work,
         );
     const lines = [...(card.lines ?? []), ...uncheckedLines(unsignedSources(context, secret))];
     return {
-      card: withLastCopies(withWork(context, secret, { ...card, lines }, work), secret.name, copies),
+      card: withLastCopies(
+        withWork(context, secret, { ...card, lines }, { ...work, elsewhere }),
+        secret.name,
+        copies,
+      ),
       jsonParts: () => jsonPartsOf(visibleSecret(context, secret), paths, context.clock.now()),
       facts: () => ({
         upToDate: card.state === 'success' && copies.length === 0,

@@ -24,13 +24,14 @@ import { kindsOfWork, type WorkKind } from '../../../src/workflows/todo/kinds.ts
 import { distinctProblems, findBlocker } from '../../../src/workflows/todo/problems.ts';
 import type { WorkList } from '../../../src/workflows/todo/read.ts';
 import { renewalLinks, workLabel, workSubject } from '../../../src/workflows/todo/wording.ts';
+import { ownCauses } from './causes.ts';
 import { loginFields } from './logins.ts';
 
 export function withWork(
   context: CommandContext,
   secret: Secret,
   card: Card,
-  { open, dismissed, catalog }: WorkList,
+  { open, dismissed, catalog, elsewhere }: WorkList & { readonly elsewhere: readonly WorkItem[] },
 ): Card {
   const now = context.clock.now();
   const { lines = [], fields = [], details = [], actions = [] } = card;
@@ -44,6 +45,7 @@ export function withWork(
     ({ kind, key, obstacle }) =>
       !described.includes(kind) || obstacle !== undefined || (kind === 'undelivered' && key !== undefined),
   );
+  const causes = [...ownCauses(open.filter((each) => !items.includes(each))), ...elsewhere];
   const gaps = isGreen && secret.paths.some((path) => catalog.unread.has(path)) ? gapLines(catalog) : [];
   const steps = nextActions(
     items
@@ -57,7 +59,7 @@ export function withWork(
     ...card,
     ...(gaps.length > 0 && { state: 'warning' }),
     ...headline(card, items),
-    lines: [...itemLines(items, now), ...gaps, ...lines],
+    lines: [...itemLines([...items, ...causes], now), ...gaps, ...lines],
     fields: [
       ...fields,
       ...secret.paths.flatMap((path) => issuerEntriesAt(context, path)).map(issuerField),
@@ -67,6 +69,7 @@ export function withWork(
     details: [...details, ...catalog.paths.flatMap(revocationLines), ...workLines(dismissed, now)],
     actions: [
       ...undoActions(context, card, open),
+      ...nextActions(elsewhere.filter((each) => mayWorkOn(context, each))),
       ...steps.filter(({ command }) => !actions.some((each) => each.command.line === command.line)),
       ...cardActions(context, card, open),
       ...items

@@ -104,7 +104,12 @@ export class WorkloadIndex {
     this.#summaries.set(key, summary);
     const { requires = [], rollout } = summary;
     if (requires.length > 0 && rollout.ready < rollout.total)
-      this.#unready.set(key, { ...summary.workload, requires, revision: rollout.revision });
+      this.#unready.set(key, {
+        ...summary.workload,
+        requires,
+        revision: rollout.revision,
+        isDown: rollout.ready === 0,
+      });
     const part = operatorPartOf(summary);
     if (part !== undefined) this.#operatorParts.set(key, { part, summary });
     for (const secret of secretNamesOf(summary)) this.#bySecret.add(`${namespace}/${secret}`, key);

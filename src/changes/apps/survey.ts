@@ -2,13 +2,26 @@
 
 import type { Call } from '../../core/async/call.ts';
 import type { Clock } from '../../core/clock.ts';
-import type { ObjectName } from '../../core/names/names.ts';
+import type { ObjectName, QualifiedNamespace, ResourceName } from '../../core/names/names.ts';
 import type { Pod } from '../../core/ports/pods.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
-import type { UnreadyWorkload, Workload, WorkloadName, Workloads } from '../../core/ports/workloads.ts';
+import {
+  runsPods,
+  type UnreadyWorkload,
+  type Workload,
+  type WorkloadName,
+  type Workloads,
+} from '../../core/ports/workloads.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
-import { consumersOfReaders, expectsPods, listPodsOf, type PodList } from '../delivery/observe-pods.ts';
+import {
+  consumersOfReaders,
+  expectsPods,
+  listPodsIn,
+  listPodsOf,
+  ownedBy,
+  type PodList,
+} from '../delivery/observe-pods.ts';
 import { formatWorkload } from '../delivery/state.ts';
 
 /** The objects that a view covers. Callers apply a user's grants through it. */
@@ -21,11 +34,15 @@ export interface AppScope {
 export interface AppSurvey extends AppScope {
   readonly at: number;
   /** See `surveyApps`. */
-  readonly depth: 'unready' | 'all';
+  readonly depth: 'unready' | 'namespace' | 'all';
   /** A workload that uses several of the secrets is listed once for each. */
   readonly consumers: readonly Consumer[];
   /** In the secrets' namespaces, whichever Secrets they use. */
   readonly unready: readonly UnreadyWorkload[];
+  /** The workloads without a ready pod in the scope's other namespaces. Their ExternalSecret may be what is missing. */
+  readonly downElsewhere: readonly UnreadyWorkload[];
+  /** The namespaces that were listed as a whole. */
+  readonly namespaces: ReadonlyMap<QualifiedNamespace, PodList>;
   /** By `formatWorkload`. */
   readonly pods: ReadonlyMap<string, PodList>;
   /** The workloads whose pods should have been listed, but couldn't be. */
@@ -52,15 +69,15 @@ const maxNamespaces = 50;
 /** Otherwise, only this many workloads with unready pods are checked, with one request each. */
 const maxSuspects = 20;
 
-/** The limit for the depth `unready`, whose callers can wait longer. */
+/** The limit for the other depths, whose callers can wait longer. */
 const maxUnready = 200;
 
 /** A list comes from caches, so it doesn't wait long for the API server. */
 const listTimeoutMs = 2_000;
 
 /**
- * The to-do items only depend on the unready pods, so `unready` makes no request in a healthy cluster. `all` also shows
- * which apps crash or have an old value.
+ * The to-do items only depend on the unready workloads, so `unready` makes no request in a healthy cluster. `namespace`
+ * adds the pods that no watched workload owns. `all` also shows which apps crash or have an old value.
  */
 export async function surveyApps(
   context: SurveyContext,
@@ -69,35 +86,77 @@ export async function surveyApps(
 ): Promise<AppSurvey> {
   const { workloads, call } = context;
   const consumers = consumersOfReaders(workloads, scope.secrets);
-  const namespaces = new Set(scope.secrets.map(({ namespace }) => namespace));
-  const unready = workloads.unreadyWorkloads().filter(({ namespace }) => namespaces.has(namespace));
+  const inScope = new Set(scope.secrets.map(({ namespace }) => namespace));
+  const { unready = [], elsewhere = [] } = Object.groupBy(workloads.unreadyWorkloads(), ({ namespace }) =>
+    inScope.has(namespace) ? 'unready' : 'elsewhere',
+  );
+  const downElsewhere = depth === 'all' ? elsewhere.filter((each) => isDownIn(scope, each)) : [];
   const running = depth === 'all' ? consumers.map(({ workload }) => workload).filter(expectsPods) : [];
-  const isSmall = running.length > 0 && isSmallEnough(running);
+  const isSmall = depth !== 'unready' && isSmallEnough(running);
   const { suspects = [], skipped = [] } = Object.groupBy(running, ({ ready, replicas }) =>
     isSmall || ready < replicas ? 'suspects' : 'skipped',
   );
-  const wanted = uniqueBy<WorkloadName>([...suspects, ...unready], formatWorkload);
+  const wanted = uniqueBy<WorkloadName>([...suspects, ...unready, ...downElsewhere], formatWorkload);
   const lister = { workloads: context.pods ? { pods: context.pods } : workloads, call };
-  const pods = await (depth === 'all'
-    ? listPodsOf(lister, wanted.slice(0, maxSuspects + (isSmall ? suspects.length : 0)), {
-        maxListsPerNamespace: isSmall ? 1 : maxSuspects,
-        timeoutMs: listTimeoutMs,
-      })
-    : listPodsOf(lister, wanted.slice(0, maxUnready)));
-  const isUnchecked = (workload: WorkloadName): boolean => podsOf({ pods }, workload) === undefined;
-  const unchecked = wanted.filter(isUnchecked).map(formatWorkload);
-  const hasUncheckedApp = suspects.some(isUnchecked);
+  const listed = await listPods(
+    lister,
+    wanted,
+    isSmall ? namespacesToList(inScope, running) : new Set(),
+    depth,
+  );
+  const isUnchecked = (workload: WorkloadName): boolean => podsOf(listed, workload) === undefined;
   return {
     ...scope,
+    ...listed,
     depth,
     at: context.clock.now(),
     consumers,
     unready,
-    pods,
-    unchecked,
-    hasUncheckedApp,
+    downElsewhere,
+    unchecked: wanted.filter(isUnchecked).map(formatWorkload),
+    hasUncheckedApp: suspects.some(isUnchecked),
     skipped,
   };
+}
+
+/** With too many namespaces, only those are listed whose workloads need a request anyway. */
+function namespacesToList(
+  all: ReadonlySet<QualifiedNamespace>,
+  running: readonly Workload[],
+): ReadonlySet<QualifiedNamespace> {
+  return all.size <= maxNamespaces ? all : new Set(running.map(({ namespace }) => namespace));
+}
+
+function isDownIn({ includes }: AppScope, { kind, namespace, requires, isDown }: UnreadyWorkload): boolean {
+  return (
+    isDown === true &&
+    runsPods(kind) &&
+    requires.some(({ secret }) => includes({ namespace, name: secret as ResourceName }))
+  );
+}
+
+/** Makes one request for each of the `whole` namespaces, and a limited number for the workloads outside them. */
+async function listPods(
+  lister: Parameters<typeof listPodsOf>[0],
+  wanted: readonly WorkloadName[],
+  whole: ReadonlySet<QualifiedNamespace>,
+  depth: AppSurvey['depth'],
+): Promise<Pick<AppSurvey, 'pods' | 'namespaces'>> {
+  const others = wanted.filter(({ namespace }) => !whole.has(namespace));
+  const [max, options] =
+    depth === 'all'
+      ? [maxSuspects, { maxListsPerNamespace: maxSuspects, timeoutMs: listTimeoutMs }]
+      : [maxUnready, {}];
+  const [namespaces, ofOthers] = await Promise.all([
+    listPodsIn(lister, [...whole], options),
+    listPodsOf(lister, others.slice(0, max), options),
+  ]);
+  const pods = new Map(ofOthers);
+  for (const workload of wanted) {
+    const all = namespaces.get(workload.namespace);
+    if (all !== undefined) pods.set(formatWorkload(workload), ownedBy(workload, all));
+  }
+  return { pods, namespaces };
 }
 
 function isSmallEnough(workloads: readonly Workload[]): boolean {
@@ -122,7 +181,7 @@ export function podsOf(
 
 /** The consumers that should have pods, and whose pods were listed. A survey of only the unready ones has none. */
 export function observedIn(survey: AppSurvey): readonly (Consumer & { readonly pods: readonly Pod[] })[] {
-  if (survey.pods.size === 0 || survey.depth === 'unready') return [];
+  if (survey.pods.size === 0 || survey.depth !== 'all') return [];
   return survey.consumers.flatMap((each) => {
     const pods = expectsPods(each.workload) ? podsOf(survey, each.workload) : undefined;
     return pods === undefined ? [] : { ...each, pods };

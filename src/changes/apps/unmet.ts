@@ -13,6 +13,7 @@ import {
   lackedKeys,
   type StuckPorts,
   type StuckReason,
+  type StuckReference,
 } from '../references/stuck.ts';
 import { type AppSurvey, podsOf } from './survey.ts';
 
@@ -33,7 +34,7 @@ export interface UnmetReference {
 }
 
 /** After a Secret's first sync, the kubelet needs a moment to try again. */
-const retryMs = 30_000;
+export const retryMs = 30_000;
 
 /** Leaves out the Secret of an ExternalSecret that isn't Ready, because that has a cause of its own. */
 export function findUnmet(ports: StuckPorts, survey: AppSurvey, keysAt: KeysAt): readonly UnmetReference[] {
@@ -82,23 +83,29 @@ function findStuck(
 ): readonly UnmetReference[] {
   const pods = podsOf(survey, workload) ?? [];
   const isDown = runsPods(workload.kind) && !pods.some(({ isReady }) => isReady);
-  return findStuckReferences(ports, workload, pods, keysAt).flatMap(
-    ({ secret, reader, reason, since }): UnmetReference | readonly [] => {
-      const isMade = reader?.targetSecret === secret;
-      if (isMade && (!hasSecret(reader) || (reason.code === 'secret-awaited' && survey.at - since < retryMs)))
-        return [];
-      const own = survey.secrets.filter(
-        (each) => reader && formatObjectName(each) === formatObjectName(reader),
-      );
-      const served = survey.consumers
-        .filter((each) => !isMade && formatWorkload(each.workload) === formatWorkload(workload))
-        .map((each) => each.reader);
-      const readers = [...own, ...served];
-      const name = { namespace: workload.namespace, name: secret as ResourceName };
-      const isIncluded = readers.length > 0 || (reader === undefined && survey.includes(name));
-      return isIncluded
-        ? { workload, secret, readers, keys: lackedKeys(reason), reason, isStuck: true, isDown }
-        : [];
-    },
-  );
+  return findStuckReferences(ports, workload, pods, keysAt).flatMap((stuck): UnmetReference | readonly [] => {
+    const { secret, reason } = stuck;
+    const readers = readersConcerned(survey, workload, stuck);
+    return readers
+      ? { workload, secret, readers, keys: lackedKeys(reason), reason, isStuck: true, isDown }
+      : [];
+  });
+}
+
+/** Undefined if the reference is outside the survey's scope, or its ExternalSecret's state explains it. */
+export function readersConcerned(
+  survey: AppSurvey,
+  workload: UnmetReference['workload'],
+  { secret, reader, reason, since }: StuckReference,
+): readonly SyncedSecret[] | undefined {
+  const isMade = reader?.targetSecret === secret;
+  if (isMade && (!hasSecret(reader) || (reason.code === 'secret-awaited' && survey.at - since < retryMs)))
+    return undefined;
+  const own = survey.secrets.filter((each) => reader && formatObjectName(each) === formatObjectName(reader));
+  const served = survey.consumers
+    .filter((each) => !isMade && formatWorkload(each.workload) === formatWorkload(workload))
+    .map((each) => each.reader);
+  const readers = [...own, ...served];
+  const name = { namespace: workload.namespace, name: secret as ResourceName };
+  return readers.length > 0 || (reader === undefined && survey.includes(name)) ? readers : undefined;
 }

@@ -65,11 +65,13 @@ export async function observeConsumers(
 
 const maxConcurrentLists = 8;
 
+const usualTimeoutMs = 15_000;
+
 /** The result is keyed by `formatWorkload`. */
 export async function listPodsOf(
   context: ObserveContext,
   workloads: readonly WorkloadName[],
-  { maxListsPerNamespace = 10, timeoutMs = readTimeoutMs(context.call, 15_000) }: ObserveOptions = {},
+  { maxListsPerNamespace = 10, timeoutMs = readTimeoutMs(context.call, usualTimeoutMs) }: ObserveOptions = {},
 ): Promise<ReadonlyMap<string, PodList>> {
   const names = new Map(
     workloads.map(({ kind, namespace, name }) => [
@@ -92,6 +94,22 @@ export async function listPodsOf(
   return new Map(found.flat());
 }
 
+/** Lists every pod of each namespace, whatever owns it. */
+export async function listPodsIn(
+  context: ObserveContext,
+  namespaces: readonly WorkloadName['namespace'][],
+  { timeoutMs = readTimeoutMs(context.call, usualTimeoutMs) }: ObserveOptions = {},
+): Promise<ReadonlyMap<WorkloadName['namespace'], PodList>> {
+  const found = await within(context.call, timeoutMs, 'listing pods', (limited) =>
+    mapConcurrently(
+      namespaces,
+      maxConcurrentLists,
+      async (namespace) => [namespace, await listOrExplain(context, { namespace }, limited)] as const,
+    ),
+  );
+  return new Map(found);
+}
+
 export async function listOrExplain(
   { workloads, call }: ObserveContext,
   scope: PodScope,
@@ -106,7 +124,7 @@ export async function listOrExplain(
   }
 }
 
-function ownedBy({ kind, name }: WorkloadName, pods: PodList): PodList {
+export function ownedBy({ kind, name }: WorkloadName, pods: PodList): PodList {
   return 'code' in pods ? pods : pods.filter(({ owner }) => owner?.kind === kind && owner.name === name);
 }
 

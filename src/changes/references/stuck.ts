@@ -17,7 +17,7 @@ export interface StuckPorts {
 
 export type StuckReason = Extract<
   Reason,
-  { code: 'key-not-delivered' | 'secret-misnamed' | 'secret-awaited' }
+  { code: 'key-not-delivered' | 'secret-misnamed' | 'secret-awaited' | 'mount-pending' }
 >;
 
 /** Empty if the whole Secret is missing. */
@@ -41,15 +41,18 @@ export interface StuckReference {
   readonly since: number;
 }
 
+/** A workload, or a pod on its own. */
+type Needing = Pick<UnreadyWorkload, 'namespace' | 'requires'>;
+
 /** Whether the workload's pods are worth listing, because its namespace has one of the mount's ExternalSecrets. */
-export function mayBeStuck(ports: StuckPorts, { namespace }: UnreadyWorkload): boolean {
+export function mayBeStuck(ports: StuckPorts, { namespace }: Needing): boolean {
   return readersIn(ports, namespace).length > 0;
 }
 
 /** Leaves out a Secret that only an ExternalSecret of another mount or provider makes. */
 export function findStuckReferences(
   ports: StuckPorts,
-  workload: UnreadyWorkload,
+  workload: Needing,
   pods: readonly Pod[],
   keysAt: KeysAt,
 ): readonly StuckReference[] {
@@ -83,7 +86,7 @@ export function readersIn({ secretSync }: StuckPorts, namespace: string): readon
 }
 
 /** The Secrets that a pod may be waiting for. The pod of a Job or a StatefulSet can outlast the template that named one. */
-export function awaitedSecrets({ requires }: UnreadyWorkload, pods: readonly Pod[]): readonly string[] {
+export function awaitedSecrets({ requires }: Needing, pods: readonly Pod[]): readonly string[] {
   const lacked = pods.flatMap(({ containers }) => containers.flatMap(({ lacks }) => lacks ?? []));
   return [...new Set([...requires, ...lacked].map(({ secret }) => secret))].filter((secret) =>
     pods.some((pod) => mayWaitFor(pod, secret)),
@@ -91,12 +94,12 @@ export function awaitedSecrets({ requires }: UnreadyWorkload, pods: readonly Pod
 }
 
 /** A workload, with those of its pods that may be waiting for one Secret. */
-type Waiting = UnreadyWorkload & { readonly pods: readonly Pod[] };
+export type WaitingPods = Needing & { readonly pods: readonly Pod[] };
 
 /** Only a container's status counts here, because much else can hold up a volume. */
 function findStuckOnSecret(
   ports: StuckPorts,
-  { namespace, pods }: Waiting,
+  { namespace, pods }: WaitingPods,
   secret: string,
   writer: SyncedSecret | undefined,
 ): StuckReference | undefined {
@@ -109,21 +112,29 @@ function findStuckOnSecret(
   }
   if (ports.secretSync.secretOwners(namespace).some((each) => each.secret === secret)) return undefined;
   const [key] = stuck.flatMap((pod) => lackedBy(pod, secret));
-  const unused = readersIn(ports, namespace).filter(
-    ({ targetSecret }) =>
-      key === undefined && ports.workloads.workloadsUsing(namespace, targetSecret).length === 0,
-  );
-  const reader = findSimilarSecret(secret, unused, ({ name, targetSecret }) => [targetSecret, name]);
+  const reader = key === undefined ? findUnusedNamesake(ports, namespace, secret) : undefined;
   const reason: StuckReason = reader
     ? { code: 'secret-misnamed', secret, target: formatObjectName(reader), similar: reader.targetSecret }
     : { code: 'secret-awaited', secret, ...(key && { key }) };
   return { secret, reader, reason, since };
 }
 
+/** The ExternalSecret that a workload may have meant: its name or its Secret's is similar, and nothing uses that Secret. */
+export function findUnusedNamesake(
+  ports: StuckPorts,
+  namespace: Needing['namespace'],
+  secret: string,
+): SyncedSecret | undefined {
+  const unused = readersIn(ports, namespace).filter(
+    ({ targetSecret }) => ports.workloads.workloadsUsing(namespace, targetSecret).length === 0,
+  );
+  return findSimilarSecret(secret, unused, ({ name, targetSecret }) => [targetSecret, name]);
+}
+
 function findStuckOnKeys(
   { secretSync }: StuckPorts,
   reader: SyncedSecret,
-  { requires, pods }: Waiting,
+  { requires, pods }: WaitingPods,
   keysAt: KeysAt,
 ): StuckReference | undefined {
   const secret = reader.targetSecret;
@@ -161,6 +172,6 @@ function isMounting({ containers }: Pod, secret: string): boolean {
   );
 }
 
-function startableSince(pods: readonly Pod[], syncedAt = ''): number {
+export function startableSince(pods: readonly Pod[], syncedAt = ''): number {
   return Math.max(Math.min(...pods.map(({ createdAt }) => createdAt)), Date.parse(syncedAt) || 0);
 }

@@ -107,6 +107,8 @@ export interface SubPath {
 
 export interface UnreadyWorkload extends WorkloadName {
   readonly requires: readonly RequiredSecret[];
+  /** Set if none of its pods is ready. */
+  readonly isDown?: boolean;
   /** Changes with its pod template. */
   readonly revision?: string | undefined;
 }

@@ -61,7 +61,11 @@ export const referenceReasons = {
       it: `is waiting for ${key === undefined ? `Secret ${secret}, which doesn’t exist` : `${listKeys([key])}, which Secret ${secret} lacks`}. ${target === undefined ? `No ExternalSecret makes that Secret. Add the ${key === undefined ? 'Secret' : 'key'}, or correct the workload in Git` : `Check why the ExternalSecret ${target} hasn’t created it`}`,
     }),
   ),
-  /** Only an alert that an earlier release stored has `isGuess`. */
+  /** A pod's status doesn't say which volume it waits for, if any. `keys` are those that the volume names. */
+  'mount-pending': withParameters({ secret: text, keys: z.array(text) }, ({ secret, keys }) => ({
+    it: `hasn’t started, and may be waiting to mount ${keys.length > 0 ? `${listKeys(keys)} from ` : ''}Secret ${secret}. Chatelaine can’t tell whether ${plural(keys.length || 1, 'that exists', 'those exist')}, so check the pod’s events`,
+  })),
+  /** With `isGuess`, the Secret is mounted, so no container's status names it. */
   'secret-misnamed': withParameters(
     { secret: text, target: text, similar: text, isGuess: z.literal(true).optional() },
     ({ secret, target, similar, isGuess }) => ({

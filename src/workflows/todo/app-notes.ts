@@ -1,7 +1,9 @@
 /** Presents what an overview knows about apps besides their to-do items. */
 
+import type { StalledApp } from '../../changes/apps/stalled.ts';
 import { formatWorkload } from '../../changes/delivery/state.ts';
 import { isGuessedGap } from '../../changes/references/stuck.ts';
+import { reasonsOf } from '../../changes/verdict/inventory-cards.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card, Text } from '../../core/cards/card.ts';
 import { formatObjectName } from '../../core/names/names.ts';
@@ -19,18 +21,35 @@ export function distinctWorkloads<Entry extends Consumer>(entries: readonly Entr
 
 /** Leaves out the workloads that lack a key or a Secret, because their items say why they fail. */
 export function unexplainedFailures(overviews: readonly Overview[]): readonly FailingApp[] {
-  const lacking = new Set(
-    overviews
-      .flatMap(({ open }) => open.flatMap(({ unmet = [] }) => unmet))
-      .filter(({ reason }) => !isGuessedGap(reason))
-      .map(({ workload }) => formatWorkload(workload)),
-  );
+  const lacking = lackingWorkloads(overviews.flatMap(({ open }) => open.flatMap(({ unmet = [] }) => unmet)));
   return distinctWorkloads(overviews.flatMap(({ failing }) => failing)).filter(
     ({ workload }) => !lacking.has(formatWorkload(workload)),
   );
 }
 
-/** Counts the outdated workloads, with a button for one of them, and says what wasn't checked. */
+function lackingWorkloads(unmet: Overview['unmet']): ReadonlySet<string> {
+  return new Set(
+    unmet.filter(({ reason }) => !isGuessedGap(reason)).map(({ workload }) => formatWorkload(workload)),
+  );
+}
+
+/** Several mounts may see the same pod, and only one of them may know what it lacks. */
+export function stalledApps(overviews: readonly Overview[]): readonly StalledApp[] {
+  const lacking = lackingWorkloads(overviews.flatMap(({ unmet }) => unmet).filter(({ isStuck }) => isStuck));
+  const all = overviews
+    .flatMap(({ waiting }) => waiting)
+    .filter(({ workload }) => !lacking.has(formatWorkload(workload)))
+    .toSorted((a, b) => b.readers.length - a.readers.length);
+  return uniqueBy(all, ({ workload, secret }) => `${formatWorkload(workload)} ${secret}`);
+}
+
+/** For a title: `can’t tell whether Deployment media/app can start`. */
+export function describeWaiting(overviews: readonly Overview[]): string | undefined {
+  const names = new Set(stalledApps(overviews).map(({ workload }) => formatWorkload(workload)));
+  return names.size === 0 ? undefined : `can’t tell whether ${nameOrCount([...names], 'workload')} can start`;
+}
+
+/** Names the pods that wait, counts the outdated workloads, with a button for one, and says what wasn't checked. */
 export function appNotes(overviews: readonly Overview[]): Required<Pick<Card, 'lines' | 'actions'>> {
   const outdated = overviews.flatMap((each) => each.outdated);
   const names = [...new Set(outdated.map(({ workload }) => formatWorkload(workload)))];
@@ -38,6 +57,9 @@ export function appNotes(overviews: readonly Overview[]): Required<Pick<Card, 'l
   const verb = plural(names.length, 'is', 'are');
   return {
     lines: [
+      ...reasonsOf(
+        stalledApps(overviews).map(({ workload, reason }) => ({ name: formatWorkload(workload), reason })),
+      ),
       ...(names.length === 0
         ? []
         : [`${nameOrCount(names, 'workload')} ${verb} still using an older value.`]),

@@ -1,5 +1,6 @@
 /** Reads the to-do list for a command. */
 
+import { surveyApps } from '../../changes/apps/survey.ts';
 import type { Call } from '../../core/async/call.ts';
 import { formatPlainName } from '../../core/names/locate.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
@@ -18,7 +19,7 @@ import { markChecksInProgress } from './checks-in-progress.ts';
 import type { WorkItem } from './items.ts';
 import { itemOfObject, readObjectWork } from './leaked-objects.ts';
 import { readOrphanedWork } from './orphaned-leaks.ts';
-import { joinWork, readItems, readUnexpectedFailures, type WorkList, type WorkSource } from './read.ts';
+import { joinWork, readUnexpectedFailures, readWork, type WorkList, type WorkSource } from './read.ts';
 
 interface WorkContext extends Context, Pick<WorkSource, 'todoSources'> {
   readonly rotations: MetadataCache;
@@ -36,15 +37,17 @@ export function workSourceOf<Each extends WorkContext>(context: Each): Each & Wo
 
 /**
  * Reads Vault again. The items carry the name that the user typed, so that their commands cover the same clusters.
- * `unmet` also has the pods of its namespace that wait for a Secret which nothing makes.
+ * `unmet` and `waiting` also have the pods of its namespace that wait for a Secret which nothing makes.
  */
 export async function readWorkOn(context: WorkContext, { target, name, readers }: Secret): Promise<WorkList> {
   const others = readers.filter(
     (each) => formatPlainName(each) === formatPlainName(target) && each.namespace !== target.namespace,
   );
   const source = workSourceOf(context);
-  const read = (secret: SyncedSecret): Promise<WorkList> =>
-    readItems(source, { secrets: [secret], includes: () => true }, context.call, { maxAgeMs: 0 });
+  const read = async (secret: SyncedSecret): Promise<WorkList> => {
+    const survey = await surveyApps(source, { secrets: [secret], includes: () => true }, 'namespace');
+    return readWork(source, survey, context.call, { maxAgeMs: 0 });
+  };
   const [work, copies, ...elsewhere] = await Promise.all([
     read(target),
     readCopies(context, target),
@@ -57,6 +60,7 @@ export async function readWorkOn(context: WorkContext, { target, name, readers }
     open: await markChecksInProgress(context, named(joinWork([work.open, copies.open]))),
     dismissed: named([...work.dismissed, ...copies.dismissed]),
     unmet: [work, ...elsewhere].flatMap(({ unmet }) => unmet),
+    waiting: [work, ...elsewhere].flatMap(({ waiting }) => waiting),
   };
 }
 

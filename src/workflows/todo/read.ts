@@ -1,5 +1,6 @@
 /** Reads the to-do list of one Vault mount. */
 
+import { findStalled, type StalledApp } from '../../changes/apps/stalled.ts';
 import { type AppScope, type AppSurvey, type SurveyContext, surveyApps } from '../../changes/apps/survey.ts';
 import { findUnmet, type UnmetReference } from '../../changes/apps/unmet.ts';
 import { keyNamesIn } from '../../changes/references/key-names.ts';
@@ -42,6 +43,8 @@ export interface WorkList {
   readonly dismissed: readonly WorkItem[];
   /** Includes the references whose item was dismissed. */
   readonly unmet: readonly UnmetReference[];
+  /** The pods that may be waiting for a Secret, and have no item. */
+  readonly waiting: readonly StalledApp[];
   /** Also says which paths couldn't be read. */
   readonly catalog: Catalog;
   /** Also says whose pods couldn't be checked. */
@@ -62,7 +65,9 @@ export async function readWork(
     source.readFailures(call),
   ]);
   const { unrecorded, gaps } = await readUnrecordedWrites(source.records, catalog, call);
-  const unmet = findUnmet(source, survey, keyNamesIn(catalog, survey.secrets));
+  const keysAt = keyNamesIn(catalog, survey.secrets);
+  const unmet = findUnmet(source, survey, keysAt);
+  const waiting = findStalled(source, survey, keysAt, unmet);
   const { todoSources, workloads, defersSteps = false } = source;
   const failing = failingAmong(survey.secrets, failures);
   const withoutStore = source.secretSync
@@ -73,7 +78,7 @@ export async function readWork(
   const { open = [], dismissed = [] } = Object.groupBy(all, ({ dismissal }) =>
     dismissal ? 'dismissed' : 'open',
   );
-  return { open, dismissed, unmet, catalog, survey, gaps };
+  return { open, dismissed, unmet, waiting, catalog, survey, gaps };
 }
 
 /** Like `readWork`, for a caller that needs nothing but the items. */

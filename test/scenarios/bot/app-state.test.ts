@@ -262,3 +262,63 @@ test('the gate asks about a key that an extracted path lacks', async () => {
   expect(question).toContain('Deployment gate/shop needs STRIPE_API_KEY');
   expect(world.vault.read('gate/shop').data['SESSION_SECRET']).toBe('first');
 });
+
+function putMounting(namespace: string, secret: object, more = {}): void {
+  const labels = { app: 'shop' };
+  const volumeMounts = [{ name: 'files', mountPath: '/files' }];
+  const containers = [{ name: 'app', image: 'registry.example/shop:1', volumeMounts, ...more }];
+  const template = { metadata: { labels }, spec: { containers, volumes: [{ name: 'files', secret }] } };
+  world.kubernetes.put({
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'shop', namespace },
+    spec: { selector: { matchLabels: labels }, template },
+  });
+}
+
+test('no view is calm about an app that may be waiting for a mounted Secret', async () => {
+  await write('mounted', { SESSION_SECRET: 'first' });
+  putMounting('mounted', { secretName: 'shop-secret' });
+  await expectEveryView('mounted', 'may be waiting to mount Secret shop-secret');
+  for (const line of ['status mounted/shop', 'list mounted', 'todo mounted'])
+    expect(await textOf(line)()).toContain('can’t tell whether Deployment mounted/shop can start');
+  expect(await homeOf(people.admin)).not.toContain('Nothing needs');
+  await remove('mounted');
+});
+
+test('a pod that is stuck on a key is in every view, although no workload owns it', async () => {
+  await deploy('bare');
+  const env = [{ name: 'API_TOKEN', valueFrom: { secretKeyRef: { name: 'shop', key: 'API_TOKEN' } } }];
+  const message = "couldn't find key API_TOKEN in Secret bare/shop";
+  const state = { waiting: { reason: 'CreateContainerConfigError', message } };
+  world.kubernetes.put({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: 'import', namespace: 'bare' },
+    spec: { containers: [{ name: 'app', image: 'registry.example/shop:1', env }] },
+    status: { phase: 'Pending', containerStatuses: [{ name: 'app', restartCount: 0, state }] },
+  });
+  await expectEveryView('bare', 'Pod bare/import needs API_TOKEN');
+  world.kubernetes.remove('Pod', 'bare', 'import');
+  await remove('bare');
+});
+
+test('status names the key that an app lacks from its other Secret', async () => {
+  await write('second', { SESSION_SECRET: 'first' });
+  const { apiVersion, kind, spec } = world.kubernetes.object('ExternalSecret', 'second', 'shop');
+  world.kubernetes.put({ apiVersion, kind, metadata: { name: 'extra', namespace: 'second' }, spec });
+  const items = [{ key: 'hook-token', path: 'token' }];
+  putMounting('second', { secretName: 'extra', items }, { envFrom: [{ secretRef: { name: 'shop' } }] });
+  await expectEveryView('second', 'Deployment second/shop needs hook-token from Secret extra');
+  world.kubernetes.remove('ExternalSecret', 'second', 'extra');
+  await remove('second');
+});
+
+test('status names the same cause of a failing sync as the lists', async () => {
+  const spec = { ...store.spec, conditions: [{ namespaces: ['media'] }] };
+  world.kubernetes.put({ ...store, metadata: { name: 'narrow' }, spec });
+  world.vault.write('excluded/shop', { SESSION_SECRET: 'first' }, 'ada');
+  putSecret('excluded', { secretStoreRef: { kind: 'ClusterSecretStore', name: 'narrow' } });
+  await expectEveryView('excluded', 'doesn’t allow this namespace');
+  world.kubernetes.remove('ExternalSecret', 'excluded', 'shop');
+});

@@ -29,7 +29,7 @@ import {
   type Task,
   taskCard,
 } from '../../../workflows/review/home.ts';
-import { appNotes } from '../../../workflows/todo/app-notes.ts';
+import { appNotes, stalledApps } from '../../../workflows/todo/app-notes.ts';
 import { nothingChecked, showAllWork, uncomparedPathLines } from '../../../workflows/todo/cards.ts';
 import type { WorkSource } from '../../../workflows/todo/read.ts';
 import {
@@ -134,10 +134,11 @@ export class HomePages implements Homes {
     const { tasks, notes } = await this.#tasks(actor, work, call);
     const { checked = [], overviews = [] } = work ?? {};
     const unseen = overviews.flatMap(({ survey }) => [...survey.unchecked, ...survey.skipped.slice(0, 1)]);
+    const stalled = stalledApps(overviews).map(({ secret }) => secret);
     const closed = closeSurvey({
       found: tasks,
       checked,
-      gaps: [...notes, ...unseen, ...uncomparedPathLines(overviews)],
+      gaps: [...notes, ...unseen, ...stalled, ...uncomparedPathLines(overviews)],
     });
     const apps = appNotes(overviews);
     const more = tasks.length - maxTasks;

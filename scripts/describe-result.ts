@@ -136,10 +136,10 @@ With \`--dry-run\`, every command that changes something returns \`plan\`. The s
 | \`secret status\` | \`secret\`, \`upToDate\`, \`todo\`, \`paths\`, \`roles\`, \`externalSecrets\`, \`workloads\` |
 | \`secret uses\` | \`secret\`, \`paths\`, \`roles\`, \`externalSecrets\`, \`workloads\`, \`databaseUsers\`. The entries have no \`state\` field. |
 | \`secret history\` | \`secret\`, \`paths\`. Each path includes a \`versions\` list. |
-| \`secret list\` | \`externalSecrets\`, \`keys\`, \`todo\`, \`unmanagedExternalSecrets\`, \`freezes\`, \`skippedWorkloads\`, and \`workloads\` with only the failing ones |
+| \`secret list\` | \`externalSecrets\`, \`keys\`, \`todo\`, \`unmanagedExternalSecrets\`, \`freezes\`, \`outages\`, \`skippedWorkloads\`, and \`workloads\` with only the failing ones |
 | \`secret new\`, \`secret remove\`, \`secret adopt\` | \`pullRequest\` |
 | \`secret revoke\` | \`secret\`, \`externalSecrets\`, \`workloads\`, \`credentials\`. A rotation, an undo and \`secret status\` also have \`credentials\` if an issuer manages the key. |
-| \`secret todo\`, \`secret revoked\`, \`secret dismiss\` | \`todo\` |
+| \`secret todo\`, \`secret revoked\`, \`secret dismiss\` | \`todo\`. During an outage, \`secret todo\` also has \`outages\`. |
 | \`secret list --overdue\` | \`overdue\` |
 | \`vault status\` | \`vault\`, \`freezes\` |
 | \`doctor\` | \`findings\` |

@@ -31,10 +31,12 @@ import {
   workLines,
 } from '../../src/workflows/todo/cards.ts';
 import { withAllSteps, withFirstSteps } from '../../src/workflows/todo/deferred-steps.ts';
+import { findOutages, type Outage } from '../../src/workflows/todo/health.ts';
 import { withStep } from '../../src/workflows/todo/item.ts';
 import type { WorkItem } from '../../src/workflows/todo/items.ts';
 import { workKinds } from '../../src/workflows/todo/kinds.ts';
 import { readVisibleObjectWork, workSourceOf } from '../../src/workflows/todo/open-work.ts';
+import { outageFacts, outageTitle, showVaultStatus } from '../../src/workflows/todo/outages.ts';
 import { type Overview, readOverview } from '../../src/workflows/todo/overview.ts';
 import { distinctProblems } from '../../src/workflows/todo/problems.ts';
 import { joinWork } from '../../src/workflows/todo/read.ts';
@@ -80,7 +82,10 @@ export const todo = defineCommand({
     const lists = await Promise.all(
       mounts.map(async ({ context: inMount, ...scope }) => {
         const survey = await surveyApps(inMount, scope, dismissed || kind ? 'unready' : 'all');
-        const work = await readOverview({ ...workSourceOf(inMount), defersSteps: true }, survey, { waitMs });
+        const work = await readOverview({ ...workSourceOf(inMount), defersSteps: true }, survey, {
+          waitMs,
+          skipsHealth: dismissed,
+        });
         const items = (dismissed ? work.dismissed : work.open).filter(
           (each) => each.kind === (kind ?? each.kind),
         );
@@ -104,11 +109,12 @@ export const todo = defineCommand({
     const unsupported = mounts.flatMap(({ context: { vault }, secrets }) =>
       secrets.flatMap((each) => unsupportedPathsOf(each, vault.mount)),
     );
+    const outages = findOutages(lists, all);
     const now = context.clock.now();
     const found = await withFirstSteps(items, maxWorkLines, context.call, withLineAndButton);
     const card: Card = dismissed
       ? { state: 'info', title: count(items.length, 'dismissed item'), lines: workLines(found, now) }
-      : await openCard(context, { found, checked: all, gaps }, lists, namespace);
+      : withOutages(await openCard(context, { found, checked: all, gaps }, lists, namespace), outages);
     return {
       card: {
         ...card,
@@ -118,6 +124,7 @@ export const todo = defineCommand({
       facts: () => ({
         todo: withAllSteps(items).map(workFacts),
         ...outdatedFacts(lists),
+        ...outageFacts(outages),
         unchecked: uncheckedSources(cluster, {
           vault: coverage.unread.size > 0,
           apps: uncheckedPodLines(lists).length > 0,
@@ -147,6 +154,22 @@ function crashLines(overviews: readonly Overview[], namespace: string | undefine
   if (names.length === 0) return [];
   const failing = `${nameOrCount(names, 'workload')} ${plural(names.length, 'is', 'are')} failing`;
   return [[`${failing}. For details, run `, botCommand('secret list', { namespace })]];
+}
+
+const maxOutageLines = 3;
+
+/** An outage replaces a calm title. The colour stays, because `--exit-code` follows it and only covers the items. */
+function withOutages(card: Card, outages: readonly Outage[]): Card {
+  const [first, ...others] = outages.slice(0, maxOutageLines).map(outageTitle);
+  if (first === undefined) return card;
+  const isCalm = card.state === 'info';
+  const lines = [
+    ...(isCalm ? others : [first, ...others]).map((each) => `${each}.`),
+    ...(isCalm ? ['Found no items, but the to-do list only covers problems with single secrets.'] : []),
+    ...(card.lines ?? []),
+  ];
+  const actions = [...(card.actions ?? []), showVaultStatus];
+  return { ...card, title: isCalm ? first : card.title, lines, actions };
 }
 
 async function freezesInTheWay(

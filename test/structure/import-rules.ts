@@ -129,7 +129,13 @@ const siblings: Readonly<Record<string, readonly string[]>> = {
   'src/workflows/proposals': ['src/workflows/freeze'],
   'src/workflows/review': ['src/workflows/freeze', 'src/workflows/proposals'],
   'src/workflows/gate': ['src/workflows/lost-data', 'src/workflows/proposals'],
-  'src/workflows/todo': ['src/workflows/freeze', 'src/workflows/proposals', 'src/workflows/rotation/leaks/'],
+  'src/workflows/todo': [
+    'src/workflows/freeze',
+    'src/workflows/health',
+    'src/workflows/lost-data',
+    'src/workflows/proposals',
+    'src/workflows/rotation/leaks/',
+  ],
   'src/workflows/rotation': [
     'src/workflows/gate',
     'src/workflows/lost-data',

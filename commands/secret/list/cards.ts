@@ -4,11 +4,10 @@ import { unhealthyState } from '../../../src/changes/delivery/observe-pods.ts';
 import { formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { reasonsOf } from '../../../src/changes/verdict/inventory-cards.ts';
 import type { Call } from '../../../src/core/async/call.ts';
-import { botCommand } from '../../../src/core/cards/bot-command.ts';
-import { type Action, type Card, capitalise, mentionActor, type Text } from '../../../src/core/cards/card.ts';
+import { type Action, type Card, mentionActor, type Text } from '../../../src/core/cards/card.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { staleCacheLines } from '../../../src/core/ports/cluster.ts';
-import { describeSyncProblem, isAboutWebhook } from '../../../src/core/ports/sync-health.ts';
+import { isAboutWebhook } from '../../../src/core/ports/sync-health.ts';
 import { count, listInProse, nameOrCount, plural } from '../../../src/core/text.ts';
 import { daysSince, describeDuration } from '../../../src/core/time.ts';
 import { describePlace } from '../../../src/engine/permissions/freeze-scope.ts';
@@ -30,8 +29,10 @@ import {
 } from '../../../src/workflows/todo/app-notes.ts';
 import { workLines } from '../../../src/workflows/todo/cards.ts';
 import { withFirstSteps } from '../../../src/workflows/todo/deferred-steps.ts';
+import { isVaultDown, type Outage } from '../../../src/workflows/todo/health.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
 import { kindsOfWork } from '../../../src/workflows/todo/kinds.ts';
+import { outageTitle, showVaultStatus } from '../../../src/workflows/todo/outages.ts';
 import { distinctProblems } from '../../../src/workflows/todo/problems.ts';
 import { activeFilters } from './entries.ts';
 import { type Listing, overdueIn } from './listing.ts';
@@ -45,10 +46,10 @@ export async function listCard(
   actions: readonly Action[],
   call: Call,
 ): Promise<Card> {
-  const { all, shown, health, coverage, cluster, unmanaged } = listing;
+  const { all, shown, coverage, cluster, unmanaged } = listing;
   const { title, lines, isWarning } =
     activeFilters(listing.request).length === 0 ? await summarise(listing, call) : summariseMatches(listing);
-  const [outage] = outageTitles(listing);
+  const outage = listing.outages.find((each) => outdatesStatuses(each, listing));
   const card: Card = {
     state: isWarning ? 'warning' : 'info',
     title,
@@ -77,29 +78,26 @@ export async function listCard(
   };
   return outage === undefined
     ? card
-    : withOutage(card, outage, title, health.outages.size === 0 ? actions : []);
+    : withOutage(card, outageTitle(outage), title, isAnyVaultDown(listing) ? [] : actions);
 }
 
-function outageTitles({ health, request }: Listing): readonly string[] {
+/** Whether secrets that are Ready may no longer get new values. The bot's own login says nothing about that. */
+function outdatesStatuses(outage: Outage, { request }: Listing): boolean {
   // The filters are about dates, which only an unreadable Vault affects.
-  if (activeFilters(request).length > 0) return [...health.outages.values()];
-  return [
-    ...health.outages.values(),
-    ...health.faults,
-    ...health.syncOutages
-      .filter(({ problem }) => !isAboutWebhook(problem))
-      .map(({ problem }) => capitalise(describeSyncProblem(problem))),
-  ];
+  if (activeFilters(request).length > 0) return outage.code === 'vault-down';
+  if (outage.code === 'sync-down') return !isAboutWebhook(outage.problem);
+  return ['vault-down', 'data-lost', 'vault-failing'].includes(outage.code);
+}
+
+function isAnyVaultDown({ catalogs }: Listing): boolean {
+  return catalogs.some(({ health }) => isVaultDown(health));
 }
 
 /** Secrets keep refreshing without the webhook, so their statuses are current, and `--exit-code` must not fail. */
-function webhookLines({ health }: Listing): readonly string[] {
-  return health.syncOutages
-    .filter(({ problem }) => isAboutWebhook(problem))
-    .map(
-      ({ problem }) =>
-        `${capitalise(describeSyncProblem(problem))}, so a new value likely has to wait for the next refresh.`,
-    );
+function webhookLines({ outages }: Listing): readonly string[] {
+  return outages
+    .filter((each) => each.code === 'sync-down' && isAboutWebhook(each.problem))
+    .map((each) => `${outageTitle(each)}, so a new value likely has to wait for the next refresh.`);
 }
 
 /** A policy from an earlier release can leave a key older than its interval, without being overdue. */
@@ -133,13 +131,14 @@ function withOutage(card: Card, outage: string, summary: string, actions: readon
     state: 'warning',
     title: outage,
     lines: [`Running apps keep their current secrets. Last known state: ${summary}.`, ...(card.lines ?? [])],
-    actions: [{ label: 'Vault status', command: botCommand('vault status') }, ...actions],
+    actions: [showVaultStatus, ...actions],
   };
 }
 
-function catalogLines({ coverage, health, entries }: Listing): readonly string[] {
+function catalogLines(listing: Listing): readonly string[] {
+  const { coverage, entries } = listing;
   return [
-    ...gapLines(health.outages.size === 0 ? coverage : { ...coverage, pending: 0 }),
+    ...gapLines(isAnyVaultDown(listing) ? { ...coverage, pending: 0 } : coverage),
     ...unsupportedPathLines(
       entries.flatMap(({ secret, context }) => unsupportedPathsOf(secret, context.vault.mount)),
     ),
@@ -156,11 +155,11 @@ interface Summary {
 const maxWorkLines = 3;
 
 async function summarise(listing: Listing, call: Call): Promise<Summary> {
-  const { health, work, catalogs, now } = listing;
+  const { syncs, work, catalogs, now } = listing;
   const workloads = distinctWorkloads(catalogs.flatMap(({ failing }) => failing));
   // The title counts these secrets anyway.
   const isCounted = ({ failure }: WorkItem): boolean =>
-    failure !== undefined && health.notSyncing.has(formatObjectName(failure));
+    failure !== undefined && syncs.notSyncing.has(formatObjectName(failure));
   // Once the title mentions values, it counts all that the table marks.
   const isUrgent = work.some((each) => kindsOfWork[each.kind].isWarning && !isCounted(each));
   const open = distinctProblems(work).filter((each) => isCounted(each) || (isUrgent && !each.isBeingChecked));
@@ -173,7 +172,7 @@ async function summarise(listing: Listing, call: Call): Promise<Summary> {
       : [`${count(workloads.length, 'workload')} ${plural(workloads.length, 'is', 'are')} failing`]),
     ...(values === 0 ? [] : [`${count(values, 'value')} ${plural(values, 'needs', 'need')} attention`]),
   ];
-  const conjunction = health.notSyncing.size + health.waiting.size === 0 ? 'but' : 'and';
+  const conjunction = syncs.notSyncing.size + syncs.waiting.size === 0 ? 'but' : 'and';
   const doubt = describeWaiting(catalogs);
   const rest = problems.length > 0 ? problems.join(' and ') : doubt && `Chatelaine ${doubt}`;
   return {
@@ -198,8 +197,8 @@ function describeScope({ scopes, isSearch, all }: Listing): string {
 }
 
 function syncSummary(listing: Listing): string {
-  const { all, health, unmanaged } = listing;
-  const [notReady, waiting] = [health.notSyncing.size, health.waiting.size];
+  const { all, syncs, unmanaged } = listing;
+  const [notReady, waiting] = [syncs.notSyncing.size, syncs.waiting.size];
   const where = describeScope(listing);
   const noun = unmanaged.length === 0 ? 'secret' : 'managed secret';
   if (all.length === 0) return `No ${noun}s${where} are visible to you`;

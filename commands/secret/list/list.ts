@@ -11,6 +11,7 @@ import { typedCommand } from '../../../src/interfaces/dispatcher/help.ts';
 import { reportFreezes, uncheckedLines } from '../../../src/interfaces/dispatcher/signed-state.ts';
 import { appNotes } from '../../../src/workflows/todo/app-notes.ts';
 import { uncheckedPodLines } from '../../../src/workflows/todo/cards.ts';
+import { outageFacts } from '../../../src/workflows/todo/outages.ts';
 import { parseScopes } from '../policy/scope.ts';
 import { listCard } from './cards.ts';
 import { activeFilters, type Entry, matches } from './entries.ts';
@@ -95,7 +96,7 @@ export const list = defineCommand({
   async handler(context, { unread, ...request }): Promise<CommandReply> {
     if (unread) return commandPart(context, 'listUnread')(context, onlyName(request));
     const listing = await readListing(context, request);
-    const { cluster, health, coverage, shown, catalogs } = listing;
+    const { cluster, syncs, coverage, shown, catalogs } = listing;
     const isAboutDates = activeFilters(request).length > 0;
     const { lines: frozen, freezes } = isAboutDates
       ? { lines: [], freezes: undefined }
@@ -104,7 +105,7 @@ export const list = defineCommand({
     // Without a signing key, the records of pull requests can't be checked. Say so if any secret is failing, because
     // it may only be waiting for a value after its pull request was merged.
     const proposals =
-      !isAboutDates && isUnsigned && context.gitops !== undefined && health.notSyncing.size > 0;
+      !isAboutDates && isUnsigned && context.gitops !== undefined && syncs.notSyncing.size > 0;
     const unsigned = uncheckedLines(proposals ? ['freezes', 'writes', 'proposals'] : ['freezes', 'writes']);
     const notes = isUnsigned && !isAboutDates ? unsigned : frozen;
     const hasGaps = coverage.unread.size > 0;
@@ -120,6 +121,7 @@ export const list = defineCommand({
           apps: uncheckedPodLines(catalogs).length > 0,
         }),
         ...listFacts(listing),
+        ...outageFacts(listing.outages),
         freezes,
       }),
     };
@@ -136,10 +138,10 @@ function onlyName({ namespace, ...flags }: ListRequest): string | undefined {
   });
 }
 
-function actionsOf({ request, health, failing, shown, work, catalogs }: Listing): readonly Action[] {
+function actionsOf({ request, syncs, failing, shown, work, catalogs }: Listing): readonly Action[] {
   const broken = shown.find(
     (each) =>
-      health.notSyncing.has(each.name) || failing.has(each.name) || each.work.some(({ unmet }) => unmet),
+      syncs.notSyncing.has(each.name) || failing.has(each.name) || each.work.some(({ unmet }) => unmet),
   )?.name;
   const byAge = typedCommand(list, { ...request, sort: 'age' });
   return [

@@ -10,10 +10,16 @@ import type { SyncedSecret, SyncFailure } from '../../../src/core/ports/secret-s
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { keyCoverage } from '../../../src/keys/catalog/catalog.ts';
 import type { OverdueRotation } from '../../../src/keys/catalog/metadata-cache.ts';
-import { type Coverage, type Freshness, joinCoverage } from '../../../src/keys/catalog/read-cache.ts';
+import { type Coverage, joinCoverage } from '../../../src/keys/catalog/read-cache.ts';
+import { findOutages, type Outage } from '../../../src/workflows/todo/health.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
 import { workSourceOf } from '../../../src/workflows/todo/open-work.ts';
-import { findFailing, type Overview, readOverview } from '../../../src/workflows/todo/overview.ts';
+import {
+  findFailing,
+  type Overview,
+  type OverviewOptions,
+  readOverview,
+} from '../../../src/workflows/todo/overview.ts';
 import { joinWork } from '../../../src/workflows/todo/read.ts';
 import {
   activeFilters,
@@ -28,8 +34,8 @@ import {
   sortBy,
   workOf,
 } from './entries.ts';
-import { type Health, readHealth } from './health.ts';
 import { type ListSources, listSources } from './sources.ts';
+import { readSyncs, type Syncs } from './syncs.ts';
 
 export const sortOrders = ['age', 'due', 'name'] as const;
 
@@ -42,7 +48,9 @@ export interface ListRequest extends KeyFilters {
 export interface Listing extends ListSources {
   readonly request: ListRequest;
   readonly now: number;
-  readonly health: Health;
+  readonly syncs: Syncs;
+  /** Of External Secrets, only those that the statuses of the listed secrets don't show yet. */
+  readonly outages: readonly Outage[];
   /** The names of the secrets that a failing workload uses. */
   readonly failing: ReadonlySet<string>;
   readonly catalogs: readonly MountCatalog[];
@@ -65,8 +73,8 @@ export async function readListing(context: CommandContext, request: ListRequest)
   const isOnlyFailing = request.failing === true;
   // A question about dates doesn't depend on pods, and reports an outage of Vault as unreadable paths.
   const isAboutApps = filters.length === 0 || isOnlyFailing;
-  const [health, ...surveyed] = await Promise.all([
-    readHealth(context, isAboutApps ? sources : { ...sources, mounts: [] }),
+  const [syncs, ...surveyed] = await Promise.all([
+    readSyncs(context, sources.all),
     ...sources.mounts.map(async ({ context, ...scope }) => {
       const survey = await surveyApps(
         context,
@@ -79,10 +87,10 @@ export async function readListing(context: CommandContext, request: ListRequest)
   const mayBePartial =
     context.actor.surface === 'slack' && filters.length === 0 && request.sort === undefined;
   const waitMs = mayBePartial && sources.all.length > maxSecretsToWaitFor ? briefWaitMs : undefined;
+  const options = { waitMs, whileVaultIsDown: { isOffline: true }, skipsHealth: !isAboutApps };
   const catalogs = await Promise.all(
     surveyed.map(async ({ context, survey }): Promise<MountCatalog> => {
-      const isOffline = health.outages.has(context.view.vault);
-      const overview = await readFromCaches(context, request, survey, { isOffline, waitMs });
+      const overview = await readFromCaches(context, request, survey, options);
       return { ...overview, context, secrets: survey.secrets, coverage: keyCoverage(overview.catalog) };
     }),
   );
@@ -99,7 +107,11 @@ export async function readListing(context: CommandContext, request: ListRequest)
   const work = joinWork([workOf(shown), ...(filters.length === 0 ? withoutSecret : [])]);
   const coverage = joinCoverage(catalogs.map((each) => each.coverage));
   const now = context.clock.now();
-  return { ...sources, request, now, health, failing, catalogs, coverage, entries, shown, work };
+  const outages = findOutages(
+    catalogs,
+    sources.all.filter(({ ready }) => ready.status === 'True'),
+  );
+  return { ...sources, request, now, syncs, outages, failing, catalogs, coverage, entries, shown, work };
 }
 
 /** Keeps the secrets that may be failing, so that Vault isn't asked about the others. */
@@ -119,7 +131,7 @@ async function readFromCaches(
   context: CommandContext,
   request: ListRequest,
   survey: AppSurvey,
-  freshness: Freshness,
+  options: OverviewOptions,
 ): Promise<Overview> {
   const source = workSourceOf(context);
   const gaps: string[] = [];
@@ -130,7 +142,7 @@ async function readFromCaches(
     });
   // `--overdue` has a line for each overdue key, whose place depends on its step.
   const defersSteps = request.overdue !== true;
-  const overview = await readOverview({ ...source, readFailures, defersSteps }, survey, freshness);
+  const overview = await readOverview({ ...source, readFailures, defersSteps }, survey, options);
   // Without a signing key, no record can be read. The command says that once, for all kinds.
   return { ...overview, gaps: [...(context.noSigningKey === undefined ? overview.gaps : []), ...gaps] };
 }

@@ -57,7 +57,7 @@ export function tableWithPaths(listing: Listing): Table {
 
 function problemOf(
   { name, secret: { ready } }: Entry,
-  { health: { waiting }, failing }: Listing,
+  { syncs: { waiting }, failing }: Listing,
 ): string | undefined {
   if (ready.status === 'True') return failing.has(name) ? 'workload failing' : undefined;
   return waiting.has(name) ? 'waiting for a value' : ready.reason;

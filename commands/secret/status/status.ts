@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import type { UnmetReference } from '../../../src/changes/apps/unmet.ts';
-import { noteSyncOutages } from '../../../src/changes/delivery/plan/outages.ts';
 import { readActiveUser } from '../../../src/changes/holders/active-user.ts';
 import type { Card, CommandReply } from '../../../src/core/cards/card.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
@@ -12,6 +11,7 @@ import { secretTarget } from '../../../src/interfaces/dispatcher/arguments/schem
 import { commandPart, defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { uncheckedLines } from '../../../src/interfaces/dispatcher/signed-state.ts';
 import { secretsAwaitingValues } from '../../../src/workflows/proposals/stored-proposals.ts';
+import { readHealth } from '../../../src/workflows/todo/health.ts';
 import { readWorkOn } from '../../../src/workflows/todo/open-work.ts';
 import { workFacts } from '../../../src/workflows/todo/wording.ts';
 import { awaitingValueCard, jsonPartsOf, statusCard, visibleSecret } from './cards.ts';
@@ -20,6 +20,7 @@ import { certificateFacts, statusFacts, unsignedSources } from './facts.ts';
 import { takeInventory } from './inventory.ts';
 import { readLastCopies, withLastCopies } from './last-copies.ts';
 import { loginHolders, loginTestFacts } from './logins.ts';
+import { reportOutages } from './outages.ts';
 import { readDynamicRole, readPath, readStaticRole } from './reads.ts';
 import { unmetHolders, withStuckPods, withUnmet } from './references.ts';
 import { issuerFacts, whileBeingChecked, withWork } from './work.ts';
@@ -73,13 +74,13 @@ export const status = defineCommand({
       };
     }
     const { secret } = found;
-    noteSyncOutages(context, [secret.target]);
     // If the active login can't be read, each role reports its own error below.
     const activeUser = await readActiveUser(context, secret.target).catch((error: unknown) => {
       if (isKnownError(error)) return undefined;
       throw error;
     });
-    const [copies, work, elsewhere, ...paths] = await Promise.all([
+    const [health, copies, work, elsewhere, ...paths] = await Promise.all([
+      readHealth(context),
       readLastCopies(context, visibleSecret(context, secret).readers),
       readWorkOn(context, secret),
       readCausesElsewhere(context, secret),
@@ -117,7 +118,11 @@ export const status = defineCommand({
           }),
           work,
         );
-    const lines = [...(card.lines ?? []), ...uncheckedLines(unsignedSources(context, secret))];
+    const lines = [
+      ...(card.lines ?? []),
+      ...reportOutages(context, health, secret, paths),
+      ...uncheckedLines(unsignedSources(context, secret)),
+    ];
     return {
       card: withLastCopies(
         withWork(context, secret, { ...card, lines }, { ...work, elsewhere }),

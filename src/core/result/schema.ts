@@ -396,6 +396,23 @@ export const CommandResult = z.strictObject({
     name: text('`namespace/name`'),
     secret: text('`namespace/name` of the ExternalSecret to sync'),
   }).optional(),
+  outages: listOf('Problems with Vault or External Secrets that `secret list` or `secret todo` found', {
+    code: z
+      .enum([
+        'vault-down',
+        'data-lost',
+        'vault-failing',
+        'login-failing',
+        'sync-down',
+        'nodes-down',
+        'certificate-expiring',
+      ])
+      .describe(
+        '`sync-down` is about External Secrets or a store, and `login-failing` about the login of Chatelaine to Vault',
+      ),
+    vault: text('Name of the Vault, if there are several').optional(),
+    cluster: text('Name of the cluster, if there are several').optional(),
+  }).optional(),
   skippedWorkloads: integer(
     'Number of workloads whose pods `secret list` didn’t check, because there are too many. Kubernetes reports all their pods as ready',
   ).optional(),

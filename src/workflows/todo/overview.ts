@@ -1,4 +1,4 @@
-/** Reads what `list`, `todo` and Home show about many secrets: their to-do items, and the apps that crash or are outdated. */
+/** Reads what `list`, `todo` and Home show about many secrets: their to-do items, the apps that crash or are outdated, and outages. */
 
 import { findOutdated } from '../../changes/apps/outdated.ts';
 import { type AppSurvey, observedIn } from '../../changes/apps/survey.ts';
@@ -13,6 +13,7 @@ import { type Consumer, pathsOf } from '../../engine/permissions/visible-secrets
 import { comparisonProblemOf } from '../../keys/catalog/path-facts.ts';
 import type { Freshness } from '../../keys/catalog/read-cache.ts';
 import { markChecksInProgress } from './checks-in-progress.ts';
+import { type Health, type HealthSource, isVaultDown, readHealth } from './health.ts';
 import type { WorkKind } from './kinds.ts';
 import { readWork, type WorkList, type WorkSource } from './read.ts';
 
@@ -21,12 +22,21 @@ export interface FailingApp extends Consumer {
 }
 
 export interface Overview extends WorkList {
+  /** Undefined with `skipsHealth`. */
+  readonly health: Health | undefined;
   readonly failing: readonly FailingApp[];
   /** The change may concern a key that nobody uses, so these aren't items, and change no colour. */
   readonly outdated: readonly (Consumer & { readonly maySync: boolean })[];
 }
 
+export interface OverviewOptions extends Pick<Freshness, 'waitMs'> {
+  /** Applies instead while Vault has no active node. By default, its paths are read anyway, and count as unreadable. */
+  readonly whileVaultIsDown?: Freshness;
+  readonly skipsHealth?: boolean;
+}
+
 type OverviewContext = WorkSource &
+  HealthSource &
   ReadingContext &
   Pick<Context, 'actor' | 'permissions'> & { readonly settings: HealthLimits };
 
@@ -42,9 +52,11 @@ const explainsOldValue: readonly WorkKind[] = [
 export async function readOverview(
   context: OverviewContext,
   survey: AppSurvey,
-  freshness?: Freshness,
+  { waitMs, whileVaultIsDown, skipsHealth }: OverviewOptions,
 ): Promise<Overview> {
-  const work = await readWork(context, survey, context.call, freshness);
+  const reading = skipsHealth ? undefined : readHealth(context);
+  const freshness = whileVaultIsDown && isVaultDown(await reading) ? whileVaultIsDown : { waitMs };
+  const [health, work] = await Promise.all([reading, readWork(context, survey, context.call, freshness)]);
   const failing = findFailing(context, survey);
   const explained = new Set([
     ...[...work.open, ...work.dismissed]
@@ -65,6 +77,7 @@ export async function readOverview(
   const atRisk = mayLoseKey(work);
   return {
     ...work,
+    health,
     open,
     failing,
     outdated: outdated.map((each) => ({

@@ -25,9 +25,12 @@ export function noteSyncOutages(
     known?.port === secretSync && known.second === second ? known.outages : readOutages(secretSync);
   seen.set(call, { port: secretSync, second, outages });
   for (const { problem, names } of outages)
-    if (readers.some((each) => names.has(formatObjectName(each))))
-      // A late refresh can be a queue or a wrong clock, so a forced sync may still work.
-      addNote(problem.code === 'overdue' ? 'refreshes-late' : 'undeliverable', describeSyncProblem(problem));
+    if (readers.some((each) => names.has(formatObjectName(each)))) noteSyncProblem(addNote, problem);
+}
+
+export function noteSyncProblem(addNote: PlanContext['addNote'], problem: SyncProblem): void {
+  // A late refresh can be a queue or a wrong clock, so a forced sync may still work.
+  addNote?.(problem.code === 'overdue' ? 'refreshes-late' : 'undeliverable', describeSyncProblem(problem));
 }
 
 function readOutages(secretSync: SecretSync): Outages {

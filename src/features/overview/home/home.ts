@@ -12,12 +12,10 @@ import { count, plural } from '../../../core/text.ts';
 import { describeWritesFirst } from '../../../engine/permissions/freeze-scope.ts';
 import type { Permission } from '../../../engine/permissions/permissions.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
-import type { RecordListing, RecordStore } from '../../../engine/records/records.ts';
+import type { RecordListing } from '../../../engine/records/records.ts';
 import { mountViews, requireSomewhere } from '../../../engine/views.ts';
 import type { Freezes } from '../../../workflows/freeze/store.ts';
 import { type FreezeViewer, maySeeFreeze } from '../../../workflows/freeze/visible-freezes.ts';
-import { describeOutage } from '../../../workflows/health/wording.ts';
-import { type OpenLoss, readKnownLosses } from '../../../workflows/lost-data/open-losses.ts';
 import type { ProposalRecord } from '../../../workflows/proposals/proposal.ts';
 import { scanProposals } from '../../../workflows/proposals/stored-proposals.ts';
 import { visibleProposals } from '../../../workflows/proposals/views.ts';
@@ -31,12 +29,14 @@ import {
 } from '../../../workflows/review/home.ts';
 import { appNotes, stalledApps } from '../../../workflows/todo/app-notes.ts';
 import { nothingChecked, showAllWork, uncomparedPathLines } from '../../../workflows/todo/cards.ts';
+import { type Health, hasLeader } from '../../../workflows/todo/health.ts';
 import type { WorkSource } from '../../../workflows/todo/read.ts';
 import {
   type HomeMount,
   type HomeMountOptions,
   homeMounts,
   homeReadTimeoutMs,
+  readMountHealth,
   shareRead,
   syncCards,
   unavailableClusterCards,
@@ -48,7 +48,6 @@ import { workloadCards } from './workloads.ts';
 
 export interface HomeOptions extends HomeMountOptions, Pick<WorkSource, 'todoSources'> {
   readonly homeSections: readonly HomeSection[];
-  readonly records: RecordStore;
   readonly freezes: Freezes;
 }
 
@@ -57,7 +56,6 @@ export class HomePages implements Homes {
   readonly #options: HomeOptions;
   readonly #openPages: OpenHomePages;
   readonly #mounts: readonly HomeMount[];
-  readonly #losses: SharedRead<readonly OpenLoss[]>;
   readonly #proposals: SharedRead<RecordListing<ProposalRecord>>;
 
   constructor(options: HomeOptions) {
@@ -65,7 +63,6 @@ export class HomePages implements Homes {
     this.#options = options;
     this.#openPages = new OpenHomePages(records, clock);
     this.#mounts = homeMounts(options);
-    this.#losses = shareRead(clock, (call) => readKnownLosses({ records, call }));
     this.#proposals = shareRead(clock, (call) => scanProposals(gitops, call));
   }
 
@@ -85,13 +82,12 @@ export class HomePages implements Homes {
     const loaded = readable.filter(({ view }) => view.cluster.health().ready);
     const mounts = loaded.length > 0 ? loaded : readable;
     const reading = readHomeWork({ ...this.#options, actor }, mounts, call);
+    const healthOf = (mount: HomeMount): Promise<Health> =>
+      readMountHealth({ ...this.#options, call }, mount);
     const [vault = [], ...rest] = await Promise.all(
       [
-        this.#losses().then(async (losses) => [
-          ...unavailableClusterCards(readable),
-          ...(await vaultCards(readable, losses)),
-        ]),
-        syncCards(actor, mounts),
+        vaultCards(readable, healthOf).then((cards) => [...unavailableClusterCards(readable), ...cards]),
+        syncCards(actor, mounts, healthOf),
         reading.then(({ overviews }) => workloadCards(overviews)),
         this.#frozenCards(actor),
       ].map((part) => part.catch(unavailableCards)),
@@ -177,9 +173,9 @@ export class HomePages implements Homes {
   /** Shows the most recent changes by any user. */
   async #latestCards(actor: Actor, mounts: readonly HomeMount[], call: Call): Promise<readonly Card[]> {
     const { freezes } = this.#options;
-    const latestIn = async ({ view, rotations, replicas }: HomeMount) => {
+    const latestIn = async ({ view, rotations, healthReads }: HomeMount) => {
       const visible = secretsIn(view, actor).all();
-      const isReadable = visible.length <= maxSecretsToRead && describeOutage(await replicas()) === undefined;
+      const isReadable = visible.length <= maxSecretsToRead && hasLeader(await healthReads.replicas());
       const { versions, unreadable } = await within(
         call,
         homeReadTimeoutMs,

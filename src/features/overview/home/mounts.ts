@@ -3,43 +3,40 @@
 import { LRUCache } from 'lru-cache';
 import type { HealthLimits } from '../../../changes/delivery/observe-pods.ts';
 import { type Call, within } from '../../../core/async/call.ts';
-import { botCommand } from '../../../core/cards/bot-command.ts';
-import { type Card, capitalise } from '../../../core/cards/card.ts';
+import type { Card } from '../../../core/cards/card.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { Actor } from '../../../core/names/names.ts';
-import { otherVaultName, shownVaultName } from '../../../core/ports/fleet.ts';
+import { shownVaultName } from '../../../core/ports/fleet.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
 import type { SyncFailure } from '../../../core/ports/secret-sync.ts';
-import {
-  describeSyncImpact,
-  describeSyncProblem,
-  joinOutages,
-  outagesAmong,
-} from '../../../core/ports/sync-health.ts';
-import type { Replica, VaultFault } from '../../../core/ports/vault.ts';
-import { isLoginFault } from '../../../core/ports/vault-health.ts';
+import { describeSyncImpact } from '../../../core/ports/sync-health.ts';
 import type { Workloads } from '../../../core/ports/workloads.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import type { View } from '../../../engine/operation.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
+import type { RecordStore } from '../../../engine/records/records.ts';
 import { mountViews } from '../../../engine/views.ts';
 import type { MetadataCache } from '../../../keys/catalog/metadata-cache.ts';
 import { unavailableClusters } from '../../../workflows/health/clusters.ts';
 import { aboutVault } from '../../../workflows/health/named-vault.ts';
-import {
-  describeImpact,
-  describeOutage,
-  describeProblem,
-  expiryLine,
-} from '../../../workflows/health/wording.ts';
-import { lossTitles } from '../../../workflows/lost-data/cards.ts';
-import type { OpenLoss } from '../../../workflows/lost-data/open-losses.ts';
+import { describeImpact, expiryLine } from '../../../workflows/health/wording.ts';
+import { readKnownLosses } from '../../../workflows/lost-data/open-losses.ts';
 import type { ProposalServices } from '../../../workflows/proposals/services.ts';
 import type { SharedRead } from '../../../workflows/review/home.ts';
+import {
+  findOutages,
+  type Health,
+  type HealthReads,
+  type HealthSource,
+  readHealth,
+  type VaultOutage,
+} from '../../../workflows/todo/health.ts';
+import { describeVaultOutage, outageTitle, showVaultStatus } from '../../../workflows/todo/outages.ts';
 import { readUnexpectedFailures } from '../../../workflows/todo/read.ts';
 
 export interface HomeMountOptions extends View {
   readonly gitops?: ProposalServices;
+  readonly records: RecordStore;
   readonly clock: Clock;
   readonly settings: HealthLimits;
   readonly metadataCacheOf: (view: View) => MetadataCache;
@@ -50,105 +47,105 @@ export interface HomeMount {
   /** Undefined if only one Vault is configured. */
   readonly vaultName: string | undefined;
   readonly rotations: MetadataCache;
-  readonly replicas: SharedRead<readonly Replica[]>;
-  readonly fault: SharedRead<VaultFault | undefined>;
+  readonly healthReads: HealthReads;
   readonly failures: SharedRead<readonly SyncFailure[]>;
   readonly pods: Workloads['pods'];
 }
 
 export function homeMounts(options: HomeMountOptions): readonly HomeMount[] {
-  const { fleet, gitops, clock } = options;
+  const { fleet, gitops, clock, records } = options;
+  const losses = shareRead(clock, (call) => readKnownLosses({ records, call }));
   return mountViews(fleet).map((view) => ({
     view,
     vaultName: shownVaultName(fleet, view.view.vault),
     rotations: options.metadataCacheOf(view),
-    replicas: shareRead(clock, (call) => view.vault.replicas(call)),
-    fault: shareRead(clock, (call) => view.vault.fault(call)),
+    healthReads: {
+      replicas: shareRead(clock, (call) => view.vault.replicas(call)),
+      fault: shareRead(clock, (call) => view.vault.fault(call)),
+      losses,
+    },
     pods: sharePods(clock, view.workloads),
     failures: shareRead(clock, (call) => readUnexpectedFailures(view.secretSync, gitops, call)),
   }));
 }
 
+/** The same reads as in the overviews, so that these cards remain if an overview fails. */
+export function readMountHealth(
+  source: Pick<HealthSource, 'records' | 'clock' | 'call'>,
+  { view, healthReads }: HomeMount,
+): Promise<Health> {
+  return readHealth({ ...source, ...view, healthReads }, { waitsForCheck: true });
+}
+
+type HealthOf = (mount: HomeMount) => Promise<Health>;
+
 /** One card for each Vault, or one for all of them if they are all healthy. */
-export async function vaultCards(
-  mounts: readonly HomeMount[],
-  losses: readonly OpenLoss[],
-): Promise<readonly Card[]> {
+export async function vaultCards(mounts: readonly HomeMount[], healthOf: HealthOf): Promise<readonly Card[]> {
   const vaults = uniqueBy(mounts, (mount) => mount.vaultName);
   const cards = await Promise.all(
-    vaults.map(async (mount) =>
-      aboutVault(mount.vaultName, dataLossCard(mount, losses) ?? (await vaultCard(mount))),
-    ),
+    vaults.map(async (mount) => aboutVault(mount.vaultName, vaultCard(await healthOf(mount)))),
   );
   if (cards.length < 2 || cards.some(({ state }) => state !== 'success')) return cards;
   return [{ state: 'success', title: 'All Vault servers are healthy', actions }];
 }
 
-const actions = [{ label: 'Vault status', command: botCommand('vault status') }];
+const actions = [showVaultStatus];
 
-function dataLossCard({ view: { fleet, view } }: HomeMount, losses: readonly OpenLoss[]): Card | undefined {
-  const { incident } = losses.find(({ instance }) => instance === otherVaultName(fleet, view)) ?? {};
-  const lines = [
-    'The Kubernetes Secrets may have the only copies. Automatic syncs and rotations are on hold.',
-  ];
-  return incident && { state: 'failure', title: lossTitles[incident.loss.code], lines, actions };
-}
-
-/** Returns why Vault doesn't work, as the alert says it. */
-async function readOutage(
-  mount: HomeMount,
-): Promise<{ readonly title?: string; readonly fault?: VaultFault }> {
-  const replicas = await mount.replicas();
-  const fault = replicas.some(({ state }) => state === 'active') ? await mount.fault() : undefined;
-  return { title: describeOutage(replicas, fault), fault };
-}
-
-async function vaultCard(mount: HomeMount): Promise<Card> {
-  const [replicas, { title, fault }] = await Promise.all([mount.replicas(), readOutage(mount)]);
-  if (title !== undefined) {
-    const state = isLoginFault(fault) ? 'warning' : 'failure';
-    return { state, isLoud: true, title, lines: [describeImpact(replicas, fault)], actions };
-  }
-  const problem = describeProblem({ replicas });
-  if (problem !== '')
-    return { state: 'warning', title: problem, lines: ['Vault is still serving secrets.'], actions };
-  const expiring = mount.view.vault.expiringCertificate();
-  return expiring === undefined
+function vaultCard({ vault: [outage] }: Health): Card {
+  return outage === undefined
     ? { state: 'success', title: 'Vault is healthy', actions }
-    : {
-        state: 'warning',
-        title: 'Vault’s TLS certificate expires soon',
-        lines: [expiryLine(expiring)],
-        actions,
-      };
+    : { ...impactOf(outage), title: describeVaultOutage(outage), actions };
+}
+
+function impactOf(outage: VaultOutage): Pick<Card, 'state' | 'isLoud' | 'lines'> {
+  if (outage.code === 'data-lost')
+    return {
+      state: 'failure',
+      lines: ['The Kubernetes Secrets may have the only copies. Automatic syncs and rotations are on hold.'],
+    };
+  if (outage.code === 'certificate-expiring')
+    return { state: 'warning', lines: [expiryLine(outage.certificate)] };
+  if (outage.code === 'nodes-down') return { state: 'warning', lines: ['Vault is still serving secrets.'] };
+  const state = outage.code === 'login-failing' ? 'warning' : 'failure';
+  return { state, isLoud: true, lines: [describeImpact(outage.replicas, outage.fault)] };
 }
 
 const maxSyncCards = 3;
 
+const explainsSyncs: readonly VaultOutage['code'][] = ['vault-down', 'vault-failing', 'login-failing'];
+
 /** One card for each part of External Secrets that keeps values from the user's secrets, unless Vault is the cause. */
-export async function syncCards(actor: Actor, mounts: readonly HomeMount[]): Promise<readonly Card[]> {
-  const found = await Promise.all(
-    mounts.map(async (mount) => {
-      const health = mount.view.secretSync.syncHealth().filter(({ outages }) => outages.length > 0);
-      if (health.length === 0) return [];
-      const isVaultDown = (await readOutage(mount)).title !== undefined;
-      const visible = secretsIn(mount.view, actor).all();
-      return health.map((each) => ({
-        ...each,
-        outages: outagesAmong(each.outages, visible).filter(
-          ({ problem }) => !isVaultDown || problem.code === 'controller-down',
-        ),
-      }));
-    }),
+export async function syncCards(
+  actor: Actor,
+  mounts: readonly HomeMount[],
+  healthOf: HealthOf,
+): Promise<readonly Card[]> {
+  const affected = mounts.filter(({ view }) =>
+    view.secretSync.syncHealth().some(({ outages }) => outages.length > 0),
   );
-  return joinOutages(found.flat())
+  const found = await Promise.all(
+    affected.map(async (mount) => ({ health: withoutEffects(await healthOf(mount)) })),
+  );
+  const visible = affected.flatMap(({ view }) => secretsIn(view, actor).all());
+  return findOutages(found, visible)
+    .filter((each) => each.code === 'sync-down')
     .slice(0, maxSyncCards)
-    .map(({ problem, secrets }) => ({
+    .map((each) => ({
       state: 'warning',
-      title: capitalise(describeSyncProblem(problem)),
-      lines: [describeSyncImpact(problem, secrets.length)],
+      title: outageTitle(each),
+      lines: [describeSyncImpact(each.problem, each.secrets.length)],
       actions,
     }));
+}
+
+/** Vault can't stop the controller, but may cause any other outage of External Secrets. */
+function withoutEffects({ vault, sync }: Health): Health {
+  if (!vault.some(({ code }) => explainsSyncs.includes(code))) return { vault, sync };
+  const ofController = sync.map((each) => ({
+    ...each,
+    outages: each.outages.filter(({ problem }) => problem.code === 'controller-down'),
+  }));
+  return { vault, sync: ofController };
 }
 
 /**

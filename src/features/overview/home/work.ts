@@ -6,9 +6,9 @@ import { mapInTurns } from '../../../core/async/map-in-turns.ts';
 import type { Card, Text } from '../../../core/cards/card.ts';
 import type { SyncedSecret, SyncFailure } from '../../../core/ports/secret-sync.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
-import { describeOutage } from '../../../workflows/health/wording.ts';
 import type { Task } from '../../../workflows/review/home.ts';
 import { buttonsOf, mayWorkOn } from '../../../workflows/todo/actions.ts';
+import { hasLeader, isVaultDown } from '../../../workflows/todo/health.ts';
 import type { WorkItem } from '../../../workflows/todo/items.ts';
 import { kindsOfWork } from '../../../workflows/todo/kinds.ts';
 import { readVisibleObjectWork } from '../../../workflows/todo/open-work.ts';
@@ -36,29 +36,31 @@ export async function readHomeWork(
 ): Promise<HomeWork> {
   const { actor } = viewer;
   const reading = Promise.all(
-    mounts.map(async ({ view, rotations, replicas, failures, pods }) => {
+    mounts.map(async ({ view, rotations, healthReads, failures, pods }) => {
       const { workloads, permissions } = view;
       const scope: AppScope = {
         secrets: secretsIn(view, actor).all(),
         includes: ({ namespace }) => permissions.allows(actor, 'read', { namespace }),
       };
-      const [nodes, survey] = await Promise.all([
-        replicas(),
-        surveyApps({ workloads, pods, call, clock: viewer.clock }, scope, 'all'),
-      ]);
+      const survey = await surveyApps({ workloads, pods, call, clock: viewer.clock }, scope, 'all');
       // An outage has its own card, which also explains the syncs that fail because of it.
-      const isOffline = describeOutage(nodes) !== undefined;
-      const readFailures = async (): Promise<readonly SyncFailure[]> =>
-        (await failures()).filter(({ bySeal }) => !(isOffline && bySeal));
-      const context = { ...viewer, ...view, call, metadataCache: rotations, readFailures };
-      // Nothing from the cache is shown then either, because its buttons would fail.
-      const freshness = isOffline ? { isOffline, maxAgeMs: 0 } : { waitMs: homeReadTimeoutMs };
-      const overview = await readOverview(context, survey, freshness);
-      const { open, catalog, gaps } = overview;
+      const readFailures = async (): Promise<readonly SyncFailure[]> => {
+        const [all, nodes] = await Promise.all([failures(), healthReads.replicas()]);
+        return all.filter(({ bySeal }) => !bySeal || hasLeader(nodes));
+      };
+      const context = { ...viewer, ...view, call, metadataCache: rotations, readFailures, healthReads };
+      const overview = await readOverview(context, survey, {
+        waitMs: homeReadTimeoutMs,
+        // Nothing from the cache is shown then either, because its buttons would fail.
+        whileVaultIsDown: { isOffline: true, maxAgeMs: 0 },
+      });
+      const { open, catalog, gaps, health } = overview;
       return {
         overview,
         items: await mapInTurns(open, call, (item) => ({ ...item, mayAct: mayWorkOn(context, item) })),
-        isComplete: isOffline ? scope.secrets.length === 0 : catalog.unread.size + gaps.length === 0,
+        isComplete: isVaultDown(health)
+          ? scope.secrets.length === 0
+          : catalog.unread.size + gaps.length === 0,
       };
     }),
   );

@@ -26,6 +26,7 @@ import type { WorkList } from '../../../src/workflows/todo/read.ts';
 import { renewalLinks, workLabel, workSubject } from '../../../src/workflows/todo/wording.ts';
 import { ownCauses } from './causes.ts';
 import { loginFields } from './logins.ts';
+import { withWayBack } from './way-back.ts';
 
 export function withWork(
   context: CommandContext,
@@ -51,11 +52,11 @@ export function withWork(
     items
       .filter((each) => mayWorkOn(context, each) && each.next !== 'inspect' && !each.obstacle)
       // An undelivered version is only listed here if its app works.
-      .map((each) => ({ ...each, needsUndo: false })),
+      .map((each) => ({ ...each, needsUndo: false, wayBack: undefined })),
     context,
   );
   const links = renewalLinks([...items, ...catalog.paths.flatMap(linksOf)]);
-  return {
+  const whole: Card = {
     ...card,
     ...(gaps.length > 0 && { state: 'warning' }),
     ...headline(card, items),
@@ -79,13 +80,16 @@ export function withWork(
     ],
     ...(links.length > 0 && { links }),
   };
+  return withWayBack(context, whole, open, [...items, ...causes]);
 }
 
 /** Offers the undo of a version that made a workload fail, for as long as one fails. */
 function undoActions(context: CommandContext, { state }: Card, open: readonly WorkItem[]): readonly Action[] {
   if (state !== 'failure') return [];
   return nextActions(
-    open.filter((each) => each.needsUndo && !each.isBeingChecked && mayWorkOn(context, each)),
+    open.filter(
+      (each) => each.needsUndo && !each.wayBack && !each.isBeingChecked && mayWorkOn(context, each),
+    ),
   );
 }
 

@@ -15,6 +15,7 @@ import { secretUses, workloadKinds } from '../../core/ports/workloads.ts';
 import { EarlierHealth, type FailureReason, isFailure, PodProblem } from '../../core/reasons/pods.ts';
 import { StoredReason, withSentence } from '../../core/reasons/reason.ts';
 import { storedAs, withStoredValues } from '../../engine/records/stored-names.ts';
+import { WayBack } from '../../keys/state/way-back.ts';
 import { refusedLogins } from './logins/holders.ts';
 import { LoginCheckProgress, type WithLoginChecks } from './logins/state.ts';
 
@@ -290,6 +291,8 @@ export const deliveryFields = {
   settleMs: z.number().optional(),
   /** How long the pods are watched after the operation has ended. */
   watchMs: z.number().optional(),
+  /** Set if a write outside the bot explains its failure. */
+  wayBack: WayBack.optional(),
 };
 
 export type DeliveryState = Readonly<z.infer<z.ZodObject<typeof deliveryFields>>>;

@@ -245,14 +245,14 @@ function needsRestart({ by, outdated }: ConsumerProgress): boolean {
   return by !== 'nobody' || outdated === true;
 }
 
-async function updateOrWarn(
+export async function updateOrWarn(
   context: Pick<StepContext<never>, 'vault' | 'within' | 'call' | 'log'>,
   path: VaultPath,
   warning: string,
-  change: MetadataChange,
+  ...changes: readonly MetadataChange[]
 ): Promise<void> {
   try {
-    await updateHistory({ vault: context.vault, call: context.within(retractTimeoutMs) }, path, change);
+    await updateHistory({ vault: context.vault, call: context.within(retractTimeoutMs) }, path, ...changes);
   } catch (error) {
     if (!isRecoverableOrFrozen(error, context.call)) throw error;
     context.log.warn({ path, reason: describeUnknown(error) }, warning);

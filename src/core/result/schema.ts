@@ -245,6 +245,12 @@ const todo = listOf('Items of the to-do list that you have permission to view, m
   needsUndo: flag(
     'Whether the app failed with this version. Unless it has recovered, undo the change instead of syncing',
   ).optional(),
+  lastWorkingVersion: z
+    .int()
+    .describe(
+      'After a bad write outside Chatelaine: the last version that is known to have synced or worked. It may have a leaked value',
+    )
+    .optional(),
   missing: listOf('For `key-missing`: what each workload lacks', {
     workload: text('Kind and `namespace/name`'),
     secret: text('Name of the Kubernetes Secret'),

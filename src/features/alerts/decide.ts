@@ -121,6 +121,7 @@ export function decideFailures(
     expected,
     missing: seen.missing,
     fromGit: seen.fromGit,
+    waysBack: seen.waysBack,
     hasSealIncident,
   };
   const before = withQualifiedMembers(state, seen.home);

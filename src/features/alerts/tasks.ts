@@ -1,6 +1,8 @@
 /** Starts the alerts that the configuration asks for. */
 
 import { hasLostValue } from '../../changes/lost/find.ts';
+import { readWayBackOfSync } from '../../changes/way-back/read.ts';
+import type { Clock } from '../../core/clock.ts';
 import { locate, noFocus } from '../../core/names/locate.ts';
 import type { ObjectName } from '../../core/names/names.ts';
 import { type FleetMount, viewOfMount } from '../../core/ports/fleet.ts';
@@ -34,20 +36,16 @@ export function watchConfiguredAlerts({ channel, ...context }: TaskContext): Wat
     failingMs: (alerts.failingSeconds ?? defaultFailingSeconds) * 1000,
     snapshots: snapshots && { snapshots, pollMs: snapshotPollMs, rules },
     optionsOf: (mount) => ({
-      ...mountOptions(mounts[fleet.mounts.indexOf(mount)] as WatchedMount),
+      ...mountOptions(mounts[fleet.mounts.indexOf(mount)] as WatchedMount, context.clock),
       reportsFailure: (failure) => reportingMount(fleet, failure) === mount,
     }),
   });
 }
 
-function mountOptions({
-  ports,
-  vault,
-  cluster,
-  secretSync,
-  workloads,
-  metadataCache,
-}: WatchedMount): MountOptions {
+function mountOptions(
+  { ports, vault, cluster, secretSync, workloads, metadataCache }: WatchedMount,
+  clock: Clock,
+): MountOptions {
   return {
     ports,
     vault,
@@ -59,6 +57,11 @@ function mountOptions({
       const secret = secretSync.externalSecret(name);
       if (secret === undefined) return undefined;
       return (await hasLostValue({ vault, call }, secret)) ? 'lost' : findMissingKeys(secret, vault, call);
+    },
+    wayBack: async (failure, call) => {
+      const secret = secretSync.externalSecret(failure);
+      const how = { rejectsValue: failure.rejectsValue === true, now: clock.now() };
+      return secret && readWayBackOfSync({ vault, call }, secret, how);
     },
     isFromGit: (name) => comesFromGit(ports, secretSync.externalSecret(name)),
   };

@@ -34,7 +34,7 @@ import { type MonitoredSnapshots, monitorSnapshots } from './snapshot/alert.ts';
 export interface MountOptions
   extends Pick<MonitoredVault, 'cluster'>,
     Pick<MountTaskOptions, 'metadataCache' | 'workloads'>,
-    Pick<FailureSources, 'missingKeys' | 'isFromGit' | 'reportsFailure'> {
+    Pick<FailureSources, 'missingKeys' | 'wayBack' | 'isFromGit' | 'reportsFailure'> {
   readonly vault: MonitoredVault['vault'] & LeakMount['vault'];
   readonly secretSync: ResyncOptions['secretSync'] &
     FailureSources['secretSync'] &

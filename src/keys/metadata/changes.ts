@@ -99,7 +99,7 @@ export function changePatch(
 ): MetadataPatch {
   const entries = entriesWithVerified(custom);
   const known = entries.get(`v${version}`);
-  if (known !== undefined && known !== onlyStale) return {};
+  if (known !== undefined && known !== onlyStale && known !== onlyFailing) return {};
   const oldest = Math.min(...versions.map((each) => each.version));
   for (const name of entries.keys()) if (versionOf(name) < oldest) entries.delete(name);
   entries.set(`v${version}`, formatChange(change));
@@ -154,12 +154,32 @@ const onlyStale = 'outcome=stale';
  */
 export function staleReadPatch({ custom }: StoredEntries, version: number, isNeeded: boolean): MetadataPatch {
   const entries = new Map(readEntries(custom, changesKey));
-  if (isNeeded && !entries.has(`v${version}`))
+  if (isNeeded && (entries.get(`v${version}`) ?? onlyFailing) === onlyFailing)
     return fittingPatch(custom, entries.set(`v${version}`, onlyStale));
   if (readChanges({ custom }).get(version)?.outcome !== 'unverified') return {};
   setOutcome(entries, version, 'stale');
   return fittingPatch(custom, entries);
 }
+
+/** Like `onlyStale`, for a version with which an app has failed. */
+const onlyFailing = 'outcome=failing';
+
+/** Records that an app failed with someone else's version, unless it may have got an older one. Safe to repeat. */
+export function failedOutsideWritePatch({ custom }: StoredEntries, version: number): MetadataPatch {
+  if (hadStaleRead({ custom }, version) || readChanges({ custom }).has(version)) return {};
+  return fittingPatch(custom, new Map(readEntries(custom, changesKey)).set(`v${version}`, onlyFailing));
+}
+
+/** The newest such version that hasn't been verified since. */
+export function readFailedOutsideWrite({ custom }: StoredEntries): number | undefined {
+  return decodeFailedOutsideWrite(custom).at(-1);
+}
+
+const decodeFailedOutsideWrite = decodedOnce((custom): readonly number[] =>
+  [...entriesWithVerified(custom)]
+    .flatMap(([name, text]) => (text === onlyFailing ? versionOf(name) : []))
+    .toSorted((a, b) => a - b),
+);
 
 export function clearedStaleReadPatch({ custom }: StoredEntries, version: number): MetadataPatch {
   if (!hadStaleRead({ custom }, version)) return {};

@@ -43,10 +43,25 @@ export function healthyVersionPatch(
 ): MetadataPatch {
   const running = consumers.flatMap(({ before }) => (before?.health === undefined ? [] : before));
   if (createdTimeOf(metadata, version) === undefined || running.length === 0) return {};
-  if (running.some(({ health }) => health !== 'healthy' && health !== 'restarted')) return {};
+  if (!running.every(wasHealthy)) return {};
   // Pods that are older than the version haven't tested it, so a version that is known to work is the better choice.
   const isUntested = !running.every((before) => mayHaveRunOn(metadata, version, before));
-  return isUntested && findLastHealthyVersion(metadata) !== undefined ? {} : { [healthyKey]: `v${version}` };
+  return isUntested && findLastHealthyVersion(metadata) !== undefined ? {} : lastHealthyPatch(version);
+}
+
+export function wasHealthy(before: PodBaseline | undefined): boolean {
+  return before?.health === 'healthy' || before?.health === 'restarted';
+}
+
+/** Without a version, it removes the record. */
+export function lastHealthyPatch(version: number | undefined): MetadataPatch {
+  return { [healthyKey]: version === undefined ? null : `v${version}` };
+}
+
+/** The newest version at a time that Kubernetes has reported. Undefined if Vault no longer lists it. */
+export function findVersionAt(metadata: Dated, time: number): number | undefined {
+  return metadata.versions.findLast(({ version }) => mayHaveRunOn(metadata, version, { lastStartAt: time }))
+    ?.version;
 }
 
 /** Whether a container started after the version was written. Kubernetes reports whole seconds. */

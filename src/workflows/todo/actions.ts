@@ -1,5 +1,6 @@
 /** Builds the button for the next step of a to-do item. */
 
+import { wayBackActions } from '../../changes/delivery/cards/way-back.ts';
 import { botCommand, type SuggestedArguments } from '../../core/cards/bot-command.ts';
 import type { Action } from '../../core/cards/card.ts';
 import { type Actor, formatObjectName, namespaceOf, type VaultPath } from '../../core/names/names.ts';
@@ -103,9 +104,9 @@ const recoverLost = stepOnSecret('read', 'Show how to recover', 'secret status')
 
 const undo: NextStep = {
   permission: 'rotate',
-  action: ({ target, path, version, needsUndo }, name) => ({
-    label: `Undo ${name ?? target}`,
-    command: botCommand('secret undo', { target, path, version: needsUndo ? undefined : version }),
+  action: ({ target, path, version, needsUndo, wayBack }, name) => ({
+    label: `Undo ${name ?? target}${wayBack ? ` to v${wayBack.version}` : ''}`,
+    command: botCommand('secret undo', { target, path, version: needsUndo ? wayBack?.version : version }),
   }),
 };
 
@@ -143,6 +144,7 @@ function nextStepOf(item: WorkItem): NextStep {
 }
 
 function stepWithoutObstacle(item: WorkItem): NextStep {
+  if (item.wayBack && wayBackActions(item.target, item.wayBack).length === 0) return nextSteps.inspect;
   if (item.kind === 'leaked' && item.next === 'confirm' && item.key !== undefined) return confirmUnused;
   return item.missingKeys === undefined ? stepForKind(item) : provideMissing;
 }

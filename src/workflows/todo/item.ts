@@ -14,6 +14,7 @@ import type { LeakedObject } from '../../keys/records/leaked-objects.ts';
 import type { Refusal } from '../../keys/refusals/refusal.ts';
 import type { KeyState } from '../../keys/state/assess.ts';
 import type { KeyWork } from '../../keys/state/open-work.ts';
+import type { WayBack } from '../../keys/state/way-back.ts';
 
 /** Something that can need work: a KV path, a static role, a failing ExternalSecret, or a Secret that workloads need. */
 export interface Subject {
@@ -41,6 +42,8 @@ export interface Subject {
   readonly missingStore?: { readonly kind: string; readonly name?: string } | undefined;
   /** The unmet references to one Secret. */
   readonly unmet?: readonly UnmetReference[];
+  /** Set if a write outside the bot explains the failure, or a missing key. */
+  readonly wayBack?: WayBack | undefined;
   /** Set if a static role has a leaked password. */
   readonly leakedAt?: string | undefined;
   readonly dailyLimit?:
@@ -55,7 +58,7 @@ export interface Subject {
 /** What a kind of item has found. */
 export interface WorkFinding
   extends Pick<KeyWork, 'doubt' | 'isSetInApp' | 'isByHand' | 'isUntested'>,
-    Pick<Subject, 'missingKeys' | 'missingStore' | 'loss' | 'unmet'> {
+    Pick<Subject, 'missingKeys' | 'missingStore' | 'loss' | 'unmet' | 'wayBack'> {
   readonly key?: string | undefined;
   /** Set if `key` is the secret of a credential, and the finding also applies to its ID. */
   readonly idKey?: string | undefined;

@@ -25,6 +25,7 @@ import { issuerOfLeak } from './obstacles.ts';
 import { byUrgency, type SortKey, sortKeyAmong } from './order.ts';
 import { isPartOfAnother } from './problems.ts';
 import { targetOf, workloadsOf } from './target.ts';
+import { wayBackOfFailure, wayBackOfUnmet } from './way-back.ts';
 
 export interface WorkItem extends LocatedFinding {
   readonly kind: WorkKind;
@@ -115,7 +116,8 @@ export async function findWork(
       const missingKeys = loss
         ? undefined
         : failure.lacksValue && missingKeysAmong(secret, factsByPath, unread);
-      return itemsAbout({ readers: [secret], failure, missingKeys, loss });
+      const wayBack = (loss ?? failure.rejectsValue) && wayBackOfFailure(secret, factsByPath, now);
+      return itemsAbout({ readers: [secret], failure, missingKeys, loss, wayBack });
     }),
     ...withoutStore.flatMap((each) =>
       itemsAbout({ target: formatObjectName(each), readers: [], missingStore: each.store }),
@@ -130,6 +132,7 @@ export async function findWork(
           target: readers[0] ? formatObjectName(readers[0]) : secret,
           readers,
           unmet: same,
+          wayBack: wayBackOfUnmet(same, factsByPath, now),
         });
       },
     ),

@@ -127,7 +127,7 @@ const rows = {
       if (key !== undefined) return `The old value of ${what} (v${version}) ${whyItMayWork[doubt]}`;
       if (needsUndo && !isBeingChecked)
         return [
-          `Undo the change to ${what}: its app failed with v${version}. If the app has recovered, run `,
+          `${item.wayBack ? 'Repair' : 'Undo the change to'} ${what}: its app failed with v${version}. If the app has recovered, run `,
           botCommand('secret sync', { target }),
           ' instead.',
         ];

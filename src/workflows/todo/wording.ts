@@ -1,5 +1,6 @@
 /** Presents an item of the to-do list as text or as data. */
 
+import { describeWayBack } from '../../changes/delivery/cards/way-back.ts';
 import { formatWorkload } from '../../changes/delivery/state.ts';
 import { isGuessedGap } from '../../changes/references/stuck.ts';
 import { capitalise, formatMarkup, type Link, mentionActor, type Text } from '../../core/cards/card.ts';
@@ -43,6 +44,7 @@ export function describeWork(item: WorkItem, now: number): Text {
     ' The secret has since been changed outside Chatelaine, so check which value is in use.';
   return [
     describe(workSubject(item), item, now),
+    item.wayBack && !item.isBeingChecked ? [' ', ...describeWayBack(item.target, item.wayBack)] : [],
     describeChangeElsewhere(item) ?? [],
     isUncertain ? changedOutside : [],
     describeObstacle(item),
@@ -101,6 +103,7 @@ export function workFacts(item: WorkItem): ResultEntry<'todo'> {
     doubt: item.doubt,
     untested: item.isUntested || undefined,
     needsUndo: item.needsUndo,
+    lastWorkingVersion: item.wayBack?.version,
     missing: item.unmet?.map(({ workload, secret, keys, isStuck }) => ({
       workload: formatWorkload(workload),
       secret,

@@ -45,7 +45,7 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
         ]),
     ...missingCheckLines(state.others?.map(({ reason }) => reason) ?? []),
     ...retestLines(state, target),
-    ...(canFinishBySync(state)
+    ...(shouldSync(state)
       ? [
           [
             whenToSync(state, isFrozen),
@@ -174,6 +174,10 @@ function manualUpdateLines(consumer: ConsumerProgress): readonly Text[] {
 /** Whether running `/secret sync` could finish the delivery. Items that a sync would only skip again are ignored. */
 export function canSync(state: DeliveryState): boolean {
   return canFinishBySync(state) || hasOpenLogin(state);
+}
+
+function shouldSync(state: DeliveryState): boolean {
+  return canFinishBySync(state) && !(state.wayBack && hasFailure(state));
 }
 
 function canFinishBySync(delivery: DeliveryState): boolean {

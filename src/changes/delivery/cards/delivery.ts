@@ -39,6 +39,7 @@ import { ownValueActions } from './overrides.ts';
 import { blockingPodLines, excusedRestartLines } from './pods.ts';
 import { type DeliveryProblem, findProblem, openOthers } from './problems.ts';
 import { consumerSteps, databaseSteps, otherSteps, readerSteps } from './progress.ts';
+import { describeWayBack, wayBackActions } from './way-back.ts';
 
 /** The part of a card that says how an operation ended. */
 export interface Conclusion extends Pick<Card, 'title' | 'lines' | 'actions'> {
@@ -253,12 +254,24 @@ function concludeIncomplete(
   };
 }
 
-/** A sync finishes a delivery that got stuck, but doesn't help an app that rejects the value. */
+/** After a bad write outside the bot, a sync would only repeat the failure, and the previous version may be bad too. */
 function remediesFor(
   state: TargetedDelivery,
   { rollBack }: IncompleteWording,
   isFrozen: boolean,
 ): Required<Pick<Card, 'lines' | 'actions'>> & Pick<Card, 'undo'> {
+  const { target, wayBack } = state;
+  if (wayBack !== undefined && hasFailure(state))
+    return { lines: [describeWayBack(target, wayBack)], actions: wayBackActions(target, wayBack) };
+  return usualRemedies(state, rollBack, isFrozen);
+}
+
+/** A sync finishes a delivery that got stuck, but doesn't help an app that rejects the value. */
+function usualRemedies(
+  state: TargetedDelivery,
+  rollBack: IncompleteWording['rollBack'],
+  isFrozen: boolean,
+): ReturnType<typeof remediesFor> {
   const enter = enterAction(state, state.target);
   // An ExternalSecret that was failing before needs a repair first.
   const wasFailing =

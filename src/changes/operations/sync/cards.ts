@@ -14,6 +14,7 @@ import {
   type StopReason,
 } from '../../delivery/cards/delivery.ts';
 import { describeDeletion } from '../../delivery/cards/kept-versions.ts';
+import { describeWayBack, wayBackActions } from '../../delivery/cards/way-back.ts';
 import { describeRestarts } from '../../delivery/cards/workloads.ts';
 import { otherHolder } from '../../delivery/inventory.ts';
 import { isUpToDate } from '../../delivery/state.ts';
@@ -156,8 +157,15 @@ function describeUnhealthy(state: SyncState, canSee: Visibility): DeliveryWordin
     conclusion: {
       state: failing.length > 0 ? 'failure' : 'warning',
       title: `Synced ${state.target}, but ${problem}`,
-      lines: [describeSynced(state), ...reasonsOf(holders.filter((each) => isVisible(each, canSee)))],
-      actions: [{ label: 'History', command: botCommand('secret history', { target: state.target }) }],
+      lines: [
+        describeSynced(state),
+        ...reasonsOf(holders.filter((each) => isVisible(each, canSee))),
+        ...(state.wayBack ? [describeWayBack(state.target, state.wayBack)] : []),
+      ],
+      actions: [
+        ...wayBackActions(state.target, state.wayBack),
+        { label: 'History', command: botCommand('secret history', { target: state.target }) },
+      ],
     },
   };
 }

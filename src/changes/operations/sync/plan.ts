@@ -6,7 +6,7 @@ import type { VaultPath } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { reconcilerOf } from '../../../core/ports/workloads.ts';
 import { unsupportedPathsOf } from '../../../engine/permissions/unsupported-paths.ts';
-import type { Consumer, Secret } from '../../../engine/permissions/visible-secrets.ts';
+import { type Consumer, pathsOf, type Secret } from '../../../engine/permissions/visible-secrets.ts';
 import { passwordKeys } from '../../../keys/answer/password-usage.ts';
 import type { Dated } from '../../../keys/metadata/dates.ts';
 import { databaseUserKey } from '../../../keys/metadata/seen-secrets.ts';
@@ -225,6 +225,7 @@ export async function planSync(
       const planned = {
         path,
         version,
+        ...lastSyncOf(secret.readers.filter((each) => pathsOf(each).includes(path))),
         ...(undelivered.length > 0 && { undelivered }),
         ...(unused.length > 0 && { unused }),
         ...findEnteredKeys(context, path, metadata),
@@ -241,6 +242,11 @@ export async function planSync(
       restartable.length > 0 &&
       restartable.every(({ workload }) => mayRestart(permissions, actor, workload.namespace)),
   });
+}
+
+function lastSyncOf(readers: readonly SyncedSecret[]): { readonly syncedAt?: number } {
+  const times = readers.flatMap(({ refreshTime = '' }) => Date.parse(refreshTime) || []);
+  return times.length === 0 ? {} : { syncedAt: Math.max(...times) };
 }
 
 const maxUnsupportedPaths = 10;

@@ -13,6 +13,8 @@ export const SyncState = z.strictObject({
     z.strictObject({
       path: VaultPath,
       version: z.int(),
+      /** When the path's Secrets had last synced before this operation, in milliseconds. */
+      syncedAt: z.number().optional(),
       /** The keys whose last write hasn't reached all their holders. */
       undelivered: z.array(KeyName).optional(),
       /** The keys that were delivered while nothing used them. */

@@ -6,7 +6,7 @@ import { formatObjectName, type KeyName, type VaultPath } from '../../../core/na
 import type { MetadataChange } from '../../../core/ports/vault.ts';
 import { isFailure } from '../../../core/reasons/pods.ts';
 import type { ResultEntry, ResultFacts } from '../../../core/result/schema.ts';
-import { defineOperation, type StepContext } from '../../../engine/operation.ts';
+import { defineOperation, type StepContext, type WatchContext } from '../../../engine/operation.ts';
 import { confirmation, usage } from '../../../keys/state/record.ts';
 import { afterDelivery } from '../../delivery/after-delivery.ts';
 import { changeOfDelivery } from '../../delivery/change.ts';
@@ -27,6 +27,7 @@ import {
 import { takeOverFromReloader } from '../../delivery/steps/prepare.ts';
 import { restartConsumers } from '../../delivery/steps/restart.ts';
 import { finishLeaks } from '../../leaks/finish.ts';
+import { recordWayBack } from '../../way-back/record.ts';
 import { findDeliveredKeys } from '../../write/delivered-keys.ts';
 import { checkNewest } from '../../write/newer-version.ts';
 import { recordVerifiedSwitch } from '../../write/record-user-pair.ts';
@@ -62,17 +63,40 @@ export const sync = defineOperation({
     ),
   touches: (state) => [...touchedByDelivery(state), ...(state.leakedVersions ?? []).map(({ path }) => path)],
   ...afterDelivery,
+  watch: { ...afterDelivery.watch, findChange },
   steps: [
     { name: 'prepare', run: prepareClusters },
     { name: 'sync', run: (context) => testEntered(context).then(() => syncAndTest(context)) },
     { name: 'restart', run: (context) => restartAndTest(context, undefined, restartAfterReloader) },
     {
       name: 'prove',
-      run: async (context) =>
-        isVerifiedEverywhere(context.state) ? recordVerified(context) : recordKeys(context),
+      run: (context) =>
+        (isVerifiedEverywhere(context.state) ? recordVerified(context) : recordKeys(context)).then(() =>
+          noteWayBack(context),
+        ),
     },
   ],
 });
+
+async function noteWayBack(context: StepContext<SyncState>): Promise<void> {
+  const hasFailingApp = unhealthyWorkloads(context.state).some(({ state }) => state === 'failing');
+  const wayBack = await recordWayBack(context, context.state.versions, hasFailingApp);
+  if (wayBack !== undefined) await context.save({ wayBack });
+}
+
+/** An app may only fail after its version has been recorded as verified. */
+async function findChange(
+  context: WatchContext<SyncState>,
+  timeoutMs: number,
+): Promise<Partial<SyncState> | undefined> {
+  const change = await afterDelivery.watch.findChange(context, timeoutMs);
+  if (change === undefined) return undefined;
+  const wayBack = await recordWayBack(
+    { ...context, state: { ...context.state, ...change } },
+    context.state.versions,
+  );
+  return wayBack === undefined ? change : { ...change, wayBack };
+}
 
 async function testEntered(context: StepContext<SyncState>): Promise<void> {
   for (const { path, version, entered = [] } of context.state.versions)

@@ -21,6 +21,7 @@ import {
   testOldValue,
 } from '../../login-checks/steps.ts';
 import { verdictOf } from '../../verdict/verdict.ts';
+import { recordWayBack } from '../../way-back/record.ts';
 import { noteNewerVersion } from '../../write/newer-version.ts';
 import { recordUnread, recordVerified, recordVersion } from '../../write/record.ts';
 import { recordStaleRead, retractVerifiedVersion } from '../../write/record-version.ts';
@@ -50,7 +51,13 @@ export function versionSteps<State extends VersionState>(
     { name: 'sync', run: (context) => settleAll([record(context), syncAndTest(context, writeOf(context))]) },
     { name: 'restart', run: (context) => restartAndTest(context, writeOf(context), restartUnlessUndone) },
     // Releases froze the name of this step as `prove`.
-    { name: 'prove', run: (context) => verifyVersion(context).then(() => afterVerifying?.(context)) },
+    {
+      name: 'prove',
+      run: (context) =>
+        verifyVersion(context)
+          .then(() => noteWayBack(context))
+          .then(() => afterVerifying?.(context)),
+    },
     // Last comes the undo, even after an error: engine/run.ts calls `startAfter` in rollback/trigger.ts, which
     // hands over to a rollback if the value broke an app or was refused. Otherwise, verdict/verdict.ts colours the card.
   ] as const satisfies readonly OperationStep<State>[];
@@ -107,6 +114,14 @@ export async function verifyVersion(context: StepContext<VersionState>): Promise
   else if (verdictOf(deliveryInventory(state)).outcome === 'unread') await recordUnread(context);
   // With several keys, some may have reached all of their holders although others haven't.
   else if (state.properties.length > 1) await recordVerified(context, false);
+}
+
+/** The version that this one replaced may be someone's typo, which an undo must not go back to. */
+async function noteWayBack(context: StepContext<VersionState>): Promise<void> {
+  const { path, write, restores } = context.state;
+  if (restores !== undefined) return;
+  const wayBack = await recordWayBack(context, [{ path, version: write.version, isOwn: true }]);
+  if (wayBack !== undefined) await context.save({ wayBack });
 }
 
 export function writeOf({ state: { path, properties } }: StepContext<VersionState>): VaultWrite {

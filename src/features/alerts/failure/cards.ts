@@ -1,5 +1,6 @@
 /** The cards for an incident about failing ExternalSecrets. */
 
+import { describeWayBack, wayBackActions } from '../../../changes/delivery/cards/way-back.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import { type Card, capitalise, formatMarkup, type Inline, type Text } from '../../../core/cards/card.ts';
 import { commandExample } from '../../../core/cards/message.ts';
@@ -82,10 +83,16 @@ function repairLine(incident: FailureIncident): Text {
  * Returns the buttons that fix the failure, and their warnings. If Vault lacks a key, they provide its value. Any other cause
  * must be fixed outside the bot, and a sync would be refused or fail until then.
  */
-function repairOffer(incident: FailureIncident): Partial<ReturnType<typeof alertOffer>> {
+function repairOffer(
+  incident: FailureIncident,
+): Partial<Pick<Card, 'actions'> & { readonly warnings: readonly Text[] }> {
+  const { wayBack } = incident;
   const target = incident.members[0]?.name;
+  if (target === undefined) return {};
+  if (wayBack !== undefined)
+    return { warnings: [describeWayBack(target, wayBack)], actions: wayBackActions(target, wayBack) };
   const missing = missingKeysOf(incident);
-  if (target === undefined || incident.isLost === true) return {};
+  if (incident.isLost === true) return {};
   if (missing.length > 0) return alertOffer(target, missing, incident.isFromGit);
   if (incident.needsKeyNames !== true) return {};
   return {

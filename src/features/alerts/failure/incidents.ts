@@ -5,6 +5,7 @@ import { formatObjectName } from '../../../core/names/names.ts';
 import type { SyncFailure } from '../../../core/ports/secret-sync.ts';
 import { compareNames, count, listInProse } from '../../../core/text.ts';
 import { storedAs } from '../../../engine/records/stored-names.ts';
+import { WayBack } from '../../../keys/state/way-back.ts';
 import {
   addRateLimitedEntry,
   type Entry,
@@ -37,6 +38,8 @@ export const FailureIncident = z.strictObject({
   needsKeyNames: z.boolean().optional(),
   /** Set instead if its Secret has the last copy of a value. */
   isLost: z.boolean().optional(),
+  /** Set if a write outside the bot has broken the first one. */
+  wayBack: WayBack.optional(),
   /** Whether the Secrets of the failing ExternalSecrets are missing, too. */
   noSecret: z.boolean(),
   /**
@@ -82,7 +85,9 @@ export interface FailureObservation {
   readonly expected?: readonly SyncFailure[];
   /** The keys that Vault lacks, by ExternalSecret. */
   readonly missing?: ReadonlyMap<string, MissingValues>;
-  /** Those of them that are known to come from Git. */
+  /** By ExternalSecret. */
+  readonly waysBack?: ReadonlyMap<string, WayBack>;
+  /** Those that lack keys, and are known to come from Git. */
   readonly fromGit?: readonly string[];
   /**
    * Whether an incident about a sealed or unreachable Vault is open. Sync failures that Vault causes are then left to
@@ -170,6 +175,7 @@ function updateOpen(
     isFromGit: _isFromGit,
     needsKeyNames: _needsKeyNames,
     isLost: _isLost,
+    wayBack: _wayBack,
     otherError: _otherError,
     ...rest
   } = open;
@@ -186,6 +192,7 @@ function updateOpen(
           ...describeCause(failures[0]),
           ...truncateMembers(members),
           ...missingOf(members, seen),
+          ...wayBackOf(members, seen),
           peak: Math.max(open.peak, members.length),
         };
   const change = describeFailureChange(open, members, unrecovered);
@@ -307,6 +314,14 @@ export function missingKeysOf({ missing }: FailureIncident): readonly string[] {
   return missing?.split(' ') ?? [];
 }
 
+function wayBackOf(
+  [first]: readonly Member[],
+  { waysBack }: FailureObservation,
+): Pick<FailureIncident, 'wayBack'> {
+  const wayBack = first && waysBack?.get(first.name);
+  return wayBack === undefined ? {} : { wayBack };
+}
+
 function missingOf(
   [first]: readonly Member[],
   { missing, fromGit }: FailureObservation,
@@ -335,6 +350,7 @@ function startIncident(
     ...describeCause(first),
     ...truncateMembers(members),
     ...missingOf(members, seen),
+    ...wayBackOf(members, seen),
     peak: members.length,
   };
 }

@@ -2,12 +2,13 @@
 
 import { LRUCache } from 'lru-cache';
 import type { Call } from '../../../core/async/call.ts';
-import { isRecoverable } from '../../../core/async/interruption.ts';
+import { fallBackTo, isRecoverable } from '../../../core/async/interruption.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { type ClusterName, formatObjectName, type ObjectName } from '../../../core/names/names.ts';
 import type { Cluster } from '../../../core/ports/cluster.ts';
 import type { SecretSync, SyncFailure } from '../../../core/ports/secret-sync.ts';
 import type { SyncProblem } from '../../../core/ports/sync-health.ts';
+import type { WayBack } from '../../../keys/state/way-back.ts';
 import { maxNamed } from './cards.ts';
 import type { FailureState, MissingValues } from './incidents.ts';
 
@@ -19,6 +20,7 @@ export interface FailureSources {
   readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
   /** The keys that an ExternalSecret reads but Vault lacks. Empty if nothing names the keys of a missing path. */
   readonly missingKeys?: (name: ObjectName, call: Call) => Promise<MissingValues | undefined>;
+  readonly wayBack?: (failure: SyncFailure, call: Call) => Promise<WayBack | undefined>;
   readonly isFromGit?: (name: ObjectName) => boolean;
   /** Returns the names of the failures that have or may get a message about a new app. */
   readonly offerValues?: (
@@ -37,6 +39,7 @@ export interface ObservedFailures extends Pick<FailureSources, 'home'> {
   /** Those that are waiting for their first value. */
   readonly expected: readonly SyncFailure[];
   readonly missing: ReadonlyMap<string, MissingValues>;
+  readonly waysBack?: ReadonlyMap<string, WayBack>;
   readonly fromGit: readonly string[];
   /** The problems of External Secrets and the stores at the same moment. They are only read if something fails. */
   readonly syncProblems: readonly SyncProblem[];
@@ -52,6 +55,7 @@ export class FailureObserver {
   readonly #allMounts: readonly FailureSources[];
   /** Caches the missing keys by ExternalSecret, start time and cause, so that Vault is queried only once. */
   readonly #missing = new LRUCache<string, { readonly keys: MissingValues | undefined }>({ max: 100 });
+  readonly #waysBack = new LRUCache<string, { readonly found: WayBack | undefined }>({ max: 100 });
 
   constructor(options: FailureSources, allMounts: readonly FailureSources[]) {
     this.#options = options;
@@ -83,6 +87,10 @@ export class FailureObserver {
       failures: own,
       expected: [...expected, ...offered],
       missing,
+      waysBack: await this.#findWaysBack(
+        own.filter((each) => each.rejectsValue ?? missing.get(formatObjectName(each)) === 'lost'),
+        call,
+      ),
       fromGit: own
         .filter((each) => missing.has(formatObjectName(each)) && isFromGit?.(each))
         .map(formatObjectName),
@@ -123,6 +131,23 @@ export class FailureObserver {
       }
     }
     return found;
+  }
+
+  /** Vault is asked once for each failure. If it doesn't answer, the alert goes without that advice for now. */
+  async #findWaysBack(failures: readonly SyncFailure[], call: Call): Promise<ReadonlyMap<string, WayBack>> {
+    const all = new Map<string, WayBack>();
+    for (const failure of failures.slice(0, maxNamed)) {
+      const name = formatObjectName(failure);
+      const key = `${name} ${failure.since} ${failure.group}`;
+      const known =
+        this.#waysBack.get(key) ??
+        (await this.#options
+          .wayBack?.(failure, call)
+          .then((found) => ({ found }), fallBackTo(undefined, call)));
+      this.#waysBack.set(key, known);
+      if (known?.found !== undefined) all.set(name, known.found);
+    }
+    return all;
   }
 
   async #findFailures(call: Call): Promise<Record<'failures' | 'expected', readonly SyncFailure[]>> {

@@ -1,9 +1,10 @@
 /** The card for an incident about a pod that is stuck on a reference. */
 
+import { describeWayBack, wayBackActions } from '../../../changes/delivery/cards/way-back.ts';
 import { lackedKeys } from '../../../changes/references/stuck.ts';
 import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
-import type { Action, Card } from '../../../core/cards/card.ts';
+import type { Action, Card, Text } from '../../../core/cards/card.ts';
 import { listKeys } from '../../../core/text.ts';
 import { alertOffer } from '../../../workflows/new-values/alert.ts';
 import type { ReferenceIncident } from './incidents.ts';
@@ -28,14 +29,19 @@ export function referenceCard(incident: ReferenceIncident): Card {
   };
 }
 
-function nextSteps({ reason, isRemoved, isFromGit }: ReferenceIncident): {
-  readonly warnings?: readonly string[];
+function nextSteps({ reason, isRemoved, isFromGit, wayBack }: ReferenceIncident): {
+  readonly warnings?: readonly Text[];
   readonly actions: readonly Action[];
 } {
   if (reason === undefined || !('target' in reason) || reason.target === undefined) return { actions: [] };
   const { target } = reason;
   const cause = 'cause' in reason && !isRemoved ? reason.cause : undefined;
   const status = { label: 'Status', command: botCommand('secret status', { target }) };
+  if (wayBack !== undefined)
+    return {
+      warnings: [describeWayBack(target, wayBack)],
+      actions: [...wayBackActions(target, wayBack), status],
+    };
   if (cause === 'not-synced')
     return {
       actions: [{ label: 'Sync', command: botCommand('secret sync', { target }), style: 'primary' }, status],

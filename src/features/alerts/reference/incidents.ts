@@ -5,6 +5,7 @@ import type { StuckReason } from '../../../changes/references/stuck.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
 import { StoredReason } from '../../../core/reasons/reason.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
+import { WayBack } from '../../../keys/state/way-back.ts';
 import {
   calmTimes,
   type IncidentRules,
@@ -26,6 +27,7 @@ export const ReferenceIncident = z.strictObject({
   /** Whether Vault had a missing key before, so that it isn't offered a new value. */
   isRemoved: z.boolean().optional(),
   isFromGit: z.boolean().optional(),
+  wayBack: WayBack.optional(),
   /** When the last pod stopped waiting. */
   calmSince: timestamp.optional(),
 });
@@ -52,6 +54,7 @@ export interface ReferenceObservation {
     readonly reason: StuckReason;
     readonly since: number;
     readonly isRemoved: boolean | undefined;
+    readonly wayBack?: WayBack | undefined;
     readonly isFromGit: boolean;
   }[];
   /** Whether nothing has shown yet that no pod waits for the Secret. */

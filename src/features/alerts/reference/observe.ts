@@ -12,6 +12,7 @@ import {
   type StuckPorts,
   type StuckReference,
 } from '../../../changes/references/stuck.ts';
+import { findLastWithKeys } from '../../../changes/way-back/read.ts';
 import type { Call } from '../../../core/async/call.ts';
 import { attempt, fallBackTo } from '../../../core/async/interruption.ts';
 import { locateName, noFocus } from '../../../core/names/locate.ts';
@@ -23,7 +24,8 @@ import type { Vault } from '../../../core/ports/vault.ts';
 import type { UnreadyWorkload, Workloads } from '../../../core/ports/workloads.ts';
 import type { View } from '../../../engine/operation.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import { isExtractedAs, readFormerKeys, unprotectedKeys } from '../../../keys/selection/removed.ts';
+import { readFormerKeys, unprotectedKeys } from '../../../keys/selection/removed.ts';
+import { wayBackOfApp } from '../../../keys/state/way-back.ts';
 import { comesFromGit } from '../../../workflows/new-values/alert.ts';
 import type { ReferenceObservation } from './incidents.ts';
 
@@ -128,7 +130,8 @@ async function lookAt(sources: ReferenceSources, workload: UnreadyWorkload, roun
         workload: formatWorkload(workload),
         reason,
         since,
-        isRemoved: reader && (await wasRemoved(sources, reader, lackedKeys(reason), call)),
+        isRemoved: undefined,
+        ...(reader && (await findRemoval(sources, reader, lackedKeys(reason), round))),
         isFromGit: comesFromGit(sources, reader),
       })),
     );
@@ -137,23 +140,22 @@ async function lookAt(sources: ReferenceSources, workload: UnreadyWorkload, roun
   }).recover(() => ({ dueAt: at + graceMs, revision, suspects: secretsOf(workload) }));
 }
 
-/** Only chooses the alert's button, so the alert doesn't depend on Vault's answer. */
-async function wasRemoved(
+/** Only chooses the alert's advice, so the alert doesn't depend on Vault's answer. */
+async function findRemoval(
   { vault }: ReferenceSources,
   reader: SyncedSecret,
   keys: readonly string[],
-  call: Call,
-): Promise<boolean> {
+  { call, at }: Round,
+): Promise<Pick<ReferenceObservation['stuck'][number], 'isRemoved' | 'wayBack'>> {
   const reads = pathsOf(reader).map(async (path) => {
-    const former = await readFormerKeys(
-      { vault, call },
-      { path, metadata: await vault.metadata(path, call) },
-    );
-    const names = former.map(({ key }) => key);
-    return unprotectedKeys(reader, path, names);
+    const used = { path, metadata: await vault.metadata(path, call) };
+    const former = await readFormerKeys({ vault, call }, used);
+    const unprotected = former.filter(({ key }) => unprotectedKeys(reader, path, [key]).length > 0);
+    const lastWithKeys = findLastWithKeys([reader], unprotected, keys);
+    return lastWithKeys === undefined ? [] : wayBackOfApp(used, at, lastWithKeys);
   });
-  const removed = await Promise.all(reads).catch(fallBackTo([], call));
-  return removed.flat().some((key) => isExtractedAs(reader, key, keys));
+  const [wayBack] = (await Promise.all(reads).catch(fallBackTo([], call))).flat();
+  return { isRemoved: wayBack !== undefined, wayBack };
 }
 
 /** If several mounts find a pod stuck on a Secret, the first that can name an ExternalSecret reports it, or else the first. */

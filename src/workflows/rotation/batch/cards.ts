@@ -2,6 +2,7 @@
 
 import { describeFailing } from '../../../changes/delivery/cards/failures.ts';
 import { keptVersionActions } from '../../../changes/delivery/cards/kept-versions.ts';
+import { wayBackActions } from '../../../changes/delivery/cards/way-back.ts';
 import { otherHolder } from '../../../changes/delivery/inventory.ts';
 import { describeRefusedLogins } from '../../../changes/delivery/logins/cards.ts';
 import { batchChoicesOf } from '../../../changes/delivery/plan/choices.ts';
@@ -481,6 +482,11 @@ function undoActions(state: BatchState): readonly Action[] {
   return items.slice(0, maxUndoActions).flatMap((item) => {
     const own = written.find(({ path, target }) => path === item.path && target === item.target);
     if (own?.undoRestoresLeak) return [];
+    if (own?.wayBack)
+      return wayBackActions(item.target, own.wayBack).map((each) => ({
+        ...each,
+        label: `Undo ${item.target}`,
+      }));
     return rollBackAction(item, `Undo ${item.target}`, own && versionToUndoTo(own));
   });
 }

@@ -28,6 +28,7 @@ test.each([
   const context = {
     state,
     vault: { metadata: async () => ({ currentVersion: 2 }) },
+    secretSync: { externalSecret: () => undefined },
     clock: systemClock,
     within: () => ({}),
     call: { signal: new AbortController().signal },

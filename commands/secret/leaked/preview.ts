@@ -1,6 +1,7 @@
 /** The preview of `secret leaked`, which has to fit on a phone's screen. */
 
 import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
+import { formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { describeHolder } from '../../../src/changes/verdict/inventory-cards.ts';
 import { type Card, capitalise, type Text } from '../../../src/core/cards/card.ts';
 import { originLinks } from '../../../src/core/products/replacement.ts';
@@ -56,6 +57,10 @@ export function leakPreviewCard(plan: BatchPlan, { before, isFrozen, frozen }: C
     lines: [
       ...list('Revoke these first, because they work until you do:', plan.manual.flatMap(revocationOf)),
       ...list('Chatelaine will replace these and restart their apps:', free.map(describeItem)),
+      ...list(
+        'These have pods from before an edit of their ExternalSecret, and will restart too:',
+        olderWorkloads(plan, frozen),
+      ),
       ...list('These are frozen, so their leak will only be recorded:', held.map(describeItem)),
       ...list(rotations.length === 0 ? 'What you must do:' : 'You must do the rest:', tasks),
       ...deletionLines(state),
@@ -82,6 +87,15 @@ export function leakPreviewCard(plan: BatchPlan, { before, isFrozen, frozen }: C
       ...markVaultOnlyActions(plan, before),
     ],
   };
+}
+
+/** Such a pod may have got the value from an earlier spec. */
+function olderWorkloads({ parts }: BatchPlan, frozen: Circumstances['frozen']): readonly string[] {
+  return parts
+    .filter(({ target }) => !frozen.has(target))
+    .flatMap(({ state }) => state.consumers)
+    .filter(({ reason }) => reason?.code === 'older-than-edit')
+    .map(formatWorkload);
 }
 
 function notSecretLines({ keys }: BatchPlan['state'], before: string | undefined): readonly Text[] {

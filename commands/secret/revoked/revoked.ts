@@ -62,6 +62,7 @@ import {
   type RemovedSecret,
   type RevocationRequest,
 } from './orphaned.ts';
+import { confirmUnseen } from './unseen.ts';
 import { confirmUnused } from './unused.ts';
 
 const schema = z.object({
@@ -80,7 +81,7 @@ const schema = z.object({
   unused: z.boolean().optional().meta({
     title: 'No longer used',
     description:
-      'Confirm that no app still has a leaked value that you have already marked as revoked, if the to-do list asks',
+      'Confirm that nothing still uses a leaked value, if the to-do list asks because Chatelaine can’t see that',
     isAskedLater: true,
   }),
   path: pathArgument(),
@@ -113,7 +114,7 @@ export const revoked = defineCommand({
   positional: ['target', 'properties'],
   async handler(context, { target, properties: keys, version, withdraw = false, unused, path }) {
     const request = { target, keys, path, version, withdraw };
-    if (unused) return confirmUnused(context, request);
+    if (unused) return (await confirmUnseen(context, request)) ?? confirmUnused(context, request);
     const found = await findSubject(context, request);
     if (!('record' in found)) return recordConfirmation(context, existingSubject(context, found), request);
     return hasLostMetadata(found)

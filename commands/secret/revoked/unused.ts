@@ -30,8 +30,8 @@ export async function confirmUnused(
     throw errorBeforeChange({
       code: 'bad-argument',
       activity: `closing the leak of ${request.target}`,
-      problem: 'your request must match one revoked value on the to-do list for each key',
-      next: 'Mark the value as revoked first. Then specify its key, and --path if the secret has several.',
+      problem: 'the to-do list doesn’t ask for that confirmation, or asks about several values',
+      next: 'Do the step that the list names first. Then specify the key, and --path if the secret has several.',
     });
   const { target, mount, path, context: own } = first;
   own.permissions.require(actor, 'set', { namespace: namespaceOf(target), path });

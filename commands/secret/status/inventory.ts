@@ -129,13 +129,13 @@ export async function takeInventory(
     (name): Holder => ({ type: 'other', name, state: 'unverifiable' }),
   );
   const unsupported = unsupportedPathsOf(secret.target, context.vault.mount).map(unsupportedPathHolder);
-  const parsing = paths.flatMap((each) => each.parsing ?? []);
+  const doubts = paths.flatMap((each) => each.doubts ?? []);
   const rest = uniqueHolders([
     ...unused,
     ...others,
     ...unverifiable,
     ...(ofNamed?.flat() ?? []),
-    ...parsing,
+    ...doubts,
   ]).map(otherHolder);
   const namesOf = (readers: Secret['readers'], found: Found): ReadonlySet<string> =>
     new Set([

@@ -1,10 +1,6 @@
 /** Shows the last login test of each key, for `secret status`. */
 
-import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
 import { loginHolder } from '../../../src/changes/delivery/logins/holders.ts';
-import { findUnverifiedAmbiguousPaths } from '../../../src/changes/holders/ambiguous-paths.ts';
-import { findUnverifiedFirstStart } from '../../../src/changes/holders/first-start.ts';
-import { findUnverifiedHashes } from '../../../src/changes/holders/hashes.ts';
 import type { Inventory } from '../../../src/changes/verdict/inventory.ts';
 import type { Field, Text } from '../../../src/core/cards/card.ts';
 import { appNameOf } from '../../../src/core/presets/app-names.ts';
@@ -38,12 +34,9 @@ function describeLoginTest(server: string, test: LoginTest | undefined): Text {
 }
 
 /** A value that its check couldn't confirm isn't verified, whatever the pods show. */
-export function loginHolders(context: CommandContext, target: string, { catalog }: WorkList): Inventory {
-  return catalog.paths.flatMap(({ path, facts: { metadata } }) => [
-    ...findUnverifiedAmbiguousPaths(context, { path, metadata }).map(otherHolder),
-    ...findUnverifiedFirstStart(context, target, { path, metadata }).map(otherHolder),
-    ...findUnverifiedHashes(context, target, { path, metadata }).map(otherHolder),
-    ...loginChecksAt(context, path).flatMap((check): Inventory => {
+export function loginHolders(context: CommandContext, { catalog }: WorkList): Inventory {
+  return catalog.paths.flatMap(({ path, facts: { metadata } }) =>
+    loginChecksAt(context, path).flatMap((check): Inventory => {
       const { key, test, isVendor, isUnconfirmed } = keyStateOf(setupOf(context, path), metadata, check.key);
       if (!isUnconfirmed && (test?.answer ?? 'accepted') === 'accepted') return [];
       const isExternal = isVendor || undefined;
@@ -62,7 +55,7 @@ export function loginHolders(context: CommandContext, target: string, { catalog 
       // The to-do item for a refusal has the card's title and advice.
       return [holder.state === 'failing' ? { ...holder, state: 'unverifiable' } : holder];
     }),
-  ]);
+  );
 }
 
 export function loginTestFacts(context: CommandContext, { catalog }: WorkList): ResultFacts {

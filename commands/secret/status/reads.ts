@@ -1,8 +1,8 @@
 /** Reads the status of each Vault path or role of a secret, for `secret status`. */
 
-import { findUnverifiedParsing } from '../../../src/changes/checks/substitution.ts';
 import type { OtherHolder } from '../../../src/changes/delivery/state.ts';
 import type { ActiveUser } from '../../../src/changes/holders/active-user.ts';
+import { findLastingDoubts } from '../../../src/changes/holders/doubts.ts';
 import {
   type NewestValue,
   type NewestVersion,
@@ -72,8 +72,8 @@ export interface PathStatus {
   readonly fields: readonly Field[];
   readonly details: readonly Text[];
   readonly newest?: NewestValue | NewestVersion;
-  /** The HelmReleases that change an entered value. */
-  readonly parsing?: readonly OtherHolder[];
+  /** What the path's writes have left in doubt, whatever the pods show. */
+  readonly doubts?: readonly OtherHolder[];
   /** The keys that the ExternalSecret reads from this path, but Vault doesn't have. */
   readonly missing: readonly KeyName[];
   readonly known: boolean;
@@ -133,7 +133,7 @@ export async function readPath(
         ...(proven === undefined ? [] : [`The last delivered version was v${proven}.`]),
       ],
       newest: newestVersion(path, metadata),
-      parsing: await findUnverifiedParsing(context, { path, metadata }),
+      doubts: await findLastingDoubts(context, { target: secret.name, path, metadata, existing: leaves }),
       missing,
       topKeys: [...tree.keys()],
       ...(loss ? { lost: loss } : await readRemoval(context, secret, { path, metadata })),

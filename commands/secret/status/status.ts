@@ -16,6 +16,7 @@ import { readWorkOn } from '../../../src/workflows/todo/open-work.ts';
 import { workFacts } from '../../../src/workflows/todo/wording.ts';
 import { awaitingValueCard, jsonPartsOf, statusCard, visibleSecret } from './cards.ts';
 import { readCausesElsewhere } from './causes.ts';
+import { withNeutralDoubts } from './doubts.ts';
 import { certificateFacts, statusFacts, unsignedSources } from './facts.ts';
 import { takeInventory } from './inventory.ts';
 import { readLastCopies, withLastCopies } from './last-copies.ts';
@@ -102,10 +103,7 @@ export const status = defineCommand({
     const waiting = unmetHolders(work.waiting.filter(isRelated));
     const inventory = {
       ...inCluster,
-      others: [
-        ...withUnmet([...unmet, ...waiting], inCluster.others),
-        ...loginHolders(context, secret.name, work),
-      ],
+      others: [...withUnmet([...unmet, ...waiting], inCluster.others), ...loginHolders(context, work)],
     };
     const card = isWaiting
       ? awaitingValueCard(secret, paths)
@@ -125,7 +123,10 @@ export const status = defineCommand({
     ];
     return {
       card: withLastCopies(
-        withWork(context, secret, { ...card, lines }, { ...work, elsewhere }),
+        withNeutralDoubts(
+          withWork(context, secret, { ...card, lines }, { ...work, elsewhere }),
+          inventory.others,
+        ),
         secret.name,
         copies,
       ),

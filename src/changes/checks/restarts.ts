@@ -2,10 +2,10 @@
 
 import { fallBackOn } from '../../core/errors.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
-import type { WorkloadName } from '../../core/ports/workloads.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
-import { type DeliveryState, formatWorkload } from '../delivery/state.ts';
+import type { DeliveryState } from '../delivery/state.ts';
+import { readersUsedBy } from '../holders/used-secrets.ts';
 import { type UsedPath, withRestartsHeld } from './held-restarts.ts';
 
 /** Returns the delivery without the restarts that have to wait, unless they are forced. Changes nothing. */
@@ -18,22 +18,6 @@ export async function checkRestarts<State extends Pick<DeliveryState, 'readers' 
   if (isForced) return state;
   const restarted = state.consumers.filter(({ by }) => by === 'bot' || by === 'reloader');
   return withRestartsHeld(context, state, await readPaths(context, readersUsedBy(context, restarted), own));
-}
-
-export function readersUsedBy(
-  { secretSync, workloads }: Pick<PlanContext, 'secretSync' | 'workloads'>,
-  consumers: readonly WorkloadName[],
-): readonly SyncedSecret[] {
-  if (consumers.length === 0) return [];
-  const namespaces = new Set(consumers.map(({ namespace }) => namespace));
-  const names = new Set(consumers.map(formatWorkload));
-  return secretSync
-    .externalSecrets()
-    .filter(
-      ({ namespace, targetSecret }) =>
-        namespaces.has(namespace) &&
-        workloads.workloadsUsing(namespace, targetSecret).some((each) => names.has(formatWorkload(each))),
-    );
 }
 
 export async function readPaths(

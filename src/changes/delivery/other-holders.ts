@@ -2,6 +2,7 @@
 
 import { clusterKind, type UnverifiableHolder, type ValueLocations } from '../../core/ports/other-holders.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
+import type { Holder } from '../verdict/inventory.ts';
 import type { PlanContext } from './plan/context.ts';
 import { type OtherHolder, unverifiableHolder } from './state.ts';
 
@@ -53,6 +54,11 @@ export async function findOtherHolders(
  */
 export function isMountOnly({ reason }: Pick<OtherHolder, 'reason'>): boolean {
   return reason?.code === 'unwatched-mount';
+}
+
+/** Whether it is a key that may contain another key's old value, which hasn't leaked. It only keeps a result from being green. */
+export function isNeutralDoubt({ state, reason }: Pick<Holder, 'state' | 'reason'>): boolean {
+  return state === 'unaffected' && reason?.code === 'may-contain-credential';
 }
 
 /** `reason` is for the entry that stands for those that are cut off. */

@@ -275,6 +275,8 @@ export const deliveryFields = {
   leakedVersions: z.array(LeakedVersions).optional(),
   /** The most urgent leak of the same paths that the command doesn't replace. */
   openLeak: z.strictObject({ key: z.string(), needsRevoking: z.boolean() }).optional(),
+  /** The replaced leaks that only close once a person confirms that nothing has the old value. */
+  unconfirmedLeaks: z.array(z.strictObject({ path: VaultPath, key: z.string() })).optional(),
   /** The clusters that the plan covers, in rollout order. Absent if the configuration lists none. */
   clusters: z.array(ClusterName).optional(),
   /** Set if all clusters must get the value at once, because another system may stop accepting the old value. */

@@ -9,7 +9,7 @@ import { count } from '../../core/text.ts';
 import { otherHolder } from './inventory.ts';
 import { narrowToKeys } from './plan/affected-workloads.ts';
 import type { PlanContext } from './plan/context.ts';
-import type { DeliveryState, OtherHolder } from './state.ts';
+import type { OtherHolder } from './state.ts';
 
 /** Limits the list, because it is saved in the operation's journal. */
 const maxSecrets = 30;
@@ -71,7 +71,11 @@ function isReader(workload: Workload, keys: SecretLocation['keys']): boolean {
  * Returns the Secrets without a workload as unverifiable, because whatever read the old value from them may still
  * use or accept it. A Secret whose users read it again each time they need it is exempt.
  */
-export function unaccountedSecrets({ others = [] }: DeliveryState): readonly OtherHolder[] {
+export function unaccountedSecrets({
+  others = [],
+}: {
+  readonly others?: readonly OtherHolder[] | undefined;
+}): readonly OtherHolder[] {
   return others
     .filter((each) => otherHolder(each).state === 'no-workload' && each.reason?.code !== 'read-on-demand')
     .map((each) => ({ ...each, state: 'unverifiable' }));

@@ -9,6 +9,7 @@ import { findOverrideHolders } from '../overrides/holders.ts';
 import { findOtherStoreHolders, type OldValueRisk } from '../overrides/other-stores.ts';
 import { findReading } from '../reading/reading.ts';
 import { findUnreachedHolders } from '../references/holders.ts';
+import { withOlderPods } from './older-pods.ts';
 
 /**
  * Reads key names from Vault. `isWholePath` means that most of the keys don't change, so a setting that a workload
@@ -45,5 +46,6 @@ export async function recipientsOfKeys(
   const changesByKey = async () => (keys.length === 1 ? [changes] : Promise.all(keys.map(changesOf)));
   const overrides = isWholePath ? [] : await findOverrideHolders(context, { path, changes, changesByKey });
   const unreached = await findUnreachedHolders(context, write, predicted.readers);
-  return { ...recipients, others: [...recipients.others, ...overrides, ...unreached] };
+  const all = { ...recipients, others: [...recipients.others, ...overrides, ...unreached] };
+  return withOlderPods(context, all, write, risk === 'leak');
 }

@@ -4,7 +4,7 @@ import type { OperationStep } from '../../engine/operation.ts';
 import { isVerifiedEverywhere } from '../delivery/inventory.ts';
 import { isFailingConsumer } from '../delivery/state.ts';
 import { finishLeaks } from '../leaks/finish.ts';
-import { recordVerified } from '../write/record.ts';
+import { recordDelivery } from '../write/record.ts';
 import { retractVerifiedVersion } from '../write/record-version.ts';
 import type { VersionState } from '../write/state.ts';
 import { measureGap } from './apply.ts';
@@ -25,10 +25,10 @@ export const finishAtIssuers: OperationStep<CredentialState & VersionState> = {
     const wasVerified = isVerifiedEverywhere(context.state);
     if (await hasEverythingSwitched(context)) {
       // Only a running Job was in the way.
-      if (!wasVerified) await recordVerified(context);
+      if (!wasVerified) await recordDelivery(context);
       await revokeReplaced(context, version);
       // The worker needed the old version until now.
-      await finishLeaks(context);
+      if (isVerifiedEverywhere(context.state)) await finishLeaks(context);
     } else if (wasVerified && context.state.consumers.some(isFailingConsumer))
       await retractVerifiedVersion(context, { path, version }, context.state);
   },

@@ -44,7 +44,7 @@ export async function findReading(
 ): Promise<<Each extends Consumer>(consumer: Each) => Each> {
   const [servers, metadata] = await Promise.all([
     findServers(context, change, consumers),
-    consumers.some(({ workload }) => followsAnswer(workload))
+    consumers.some(({ workload }) => mountsValue(workload))
       ? (change.metadata ?? readMetadataIfAny(context.vault, change.path, context.call))
       : undefined,
   ]);
@@ -52,9 +52,10 @@ export async function findReading(
   const isLeakInPods = metadata && replacesLeakInPods(setupOf(context, change.path), metadata, change.keys);
   const readingOf = (workload: Workload): ReadingTime | undefined => {
     if (servers.has(formatWorkload(workload))) return 'as-server';
+    if (isLeakInPods && mountsValue(workload)) return 'at-start';
     if (metadata === undefined || !followsAnswer(workload)) return undefined;
     const unsaved = workload.mostlyRereads && change.rereads;
-    const rereads = isLeakInPods ? false : (readMountAnswer(metadata, context.view, workload) ?? unsaved);
+    const rereads = readMountAnswer(metadata, context.view, workload) ?? unsaved;
     if (rereads === undefined) return undefined;
     return rereads ? 'continuously' : 'at-start';
   };

@@ -117,3 +117,9 @@ export function unusedSecretLines(inventory: Inventory, canSee: Visibility = () 
     return together === undefined ? group.map(describeHolder) : withFullStop(together);
   });
 }
+
+/** Ends a title, for the keys that may contain an old value. */
+export function describeCopies(copies: Inventory): string {
+  const keys = copies.flatMap(({ reason }) => (reason?.code === 'may-contain-credential' ? reason.key : []));
+  return `, but ${nameOrCount(keys, 'key')} may contain an old value`;
+}

@@ -21,14 +21,15 @@ import { deliveredKeysPatch, retractedKeysPatch } from '../../keys/metadata/deli
 import { placeholdersPatch } from '../../keys/metadata/placeholders.ts';
 import { healthyVersionPatch, type PodsBefore, restorePatch } from '../../keys/metadata/restores.ts';
 import { scheduledDatesPatch } from '../../keys/metadata/rotation-policy.ts';
-import { updateHistory } from '../../keys/metadata/update.ts';
+import { combineChanges, updateHistory } from '../../keys/metadata/update.ts';
 import {
   retractedVersionPatch,
   verifiedVersionPatch,
   versionRecordPatch,
 } from '../../keys/metadata/versions.ts';
-import { isReported } from '../../keys/state/leaks-in-use.ts';
+import { findLeaksInPods, isReported } from '../../keys/state/leaks-in-use.ts';
 import { pathStateOf } from '../../keys/state/path.ts';
+import { setupOf } from '../../keys/state/read.ts';
 import { isValueSuspect } from '../delivery/blame.ts';
 import {
   type ConsumerProgress,
@@ -157,7 +158,17 @@ export async function rememberWrite(context: AuthorContext, path: VaultPath, ver
   }
 }
 
+/** What `checkLeaks` has decided. */
+export interface LeakDecision {
+  /** The keys whose leak closes once they are recorded as delivered. */
+  readonly leaked: readonly KeyName[];
+  /** Those among them whose leaked value something may still have. */
+  readonly open: readonly KeyName[];
+}
+
 interface Verification {
+  /** Without it, no leak closes. */
+  readonly leaks?: LeakDecision | undefined;
   /** The verified version before this one. */
   readonly before?: number | undefined;
   /** Set if only these keys were verified. */
@@ -169,14 +180,26 @@ interface Verification {
 
 /** Records that a version has reached every holder. On failure, it returns the reason. */
 export async function recordVerifiedVersion(
-  context: Pick<StepContext<never>, 'vault' | 'within' | 'id' | 'clock' | 'call' | 'log'>,
+  context: Pick<StepContext<never>, 'vault' | 'within' | 'id' | 'clock' | 'call' | 'log' | 'worker'>,
   path: VaultPath,
   version: number,
-  { before, keys, usage = {}, more = [] }: Verification = {},
+  { before, keys, leaks, usage = {}, more = [] }: Verification = {},
 ): Promise<string | undefined> {
-  const mark: MetadataChange = keys
-    ? (metadata) => deliveredKeysPatch(metadata, version, keys)
-    : verifiedVersionPatch(version, before);
+  const markWithout = (open: readonly KeyName[]): MetadataChange => {
+    if (keys === undefined) return open.length > 0 ? {} : verifiedVersionPatch(version, before);
+    return (metadata) =>
+      deliveredKeysPatch(
+        metadata,
+        version,
+        keys.filter((key) => !open.includes(key)),
+      );
+  };
+  const mark: MetadataChange = leaks
+    ? markWithout(leaks.open)
+    : (metadata) => {
+        const unchecked = findLeaksInPods(setupOf(context, path), metadata).map(({ key }) => key);
+        return combineChanges(metadata, [markWithout(unchecked)]);
+      };
   const call = context.within(recordTimeoutMs);
   try {
     await retryWhileUnavailable(context.clock, call, () =>

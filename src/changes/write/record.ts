@@ -15,10 +15,18 @@ import { updateHistory } from '../../keys/metadata/update.ts';
 import { readVersionRecords } from '../../keys/metadata/versions.ts';
 import { keyStatesOf, setupOf } from '../../keys/state/read.ts';
 import { confirmation, usage } from '../../keys/state/record.ts';
+import { deliveryInventory, isVerifiedEverywhere } from '../delivery/inventory.ts';
 import { inspectionContextOf } from '../delivery/plan/context.ts';
+import { checkLeaks } from '../leaks/check.ts';
+import { isSuccess, verdictOf } from '../verdict/verdict.ts';
 import { predictUndo } from './default-undo.ts';
 import { findDeliveredKeys, wasDeliveredToo } from './delivered-keys.ts';
-import { describeRecordError, recordAuthor, recordVerifiedVersion } from './record-version.ts';
+import {
+  describeRecordError,
+  type LeakDecision,
+  recordAuthor,
+  recordVerifiedVersion,
+} from './record-version.ts';
 import type { VersionState } from './state.ts';
 import { trackValues } from './track-values.ts';
 import { findUnusedKeys } from './unused-keys.ts';
@@ -72,24 +80,62 @@ export async function recordVersion(
 const timeoutMs = 20_000;
 
 /**
- * Records the keys that have reached all their holders. The version itself only counts as verified once every key has,
- * also those of earlier writes, because `status`, `sync` and earlier releases take it to mean that.
+ * Records what a write has delivered, once it has checked the path's leaks. Safe to repeat. The version itself only counts
+ * as verified once every key has reached all its holders, also those of earlier writes, because `status`, `sync` and earlier
+ * releases take it to mean that.
  */
-export async function recordVerified(context: StepContext<VersionState>, isComplete = true): Promise<void> {
-  const { write, path, lastProvenVersion } = context.state;
+export async function recordDelivery(context: StepContext<VersionState>): Promise<void> {
+  const progress = context.state;
+  const { path, write, properties, replacesLeak: isLeak } = progress;
+  if (write.version === undefined) return;
+  const isUnread = verdictOf(deliveryInventory(progress)).outcome === 'unread';
+  const isDelivered = isUnread || isVerifiedEverywhere(progress);
+  if (!isDelivered && !needsPartialRecord(progress)) return;
   const { version } = write;
-  if (version === undefined) return;
+  const keys = properties.map(({ name }) => name);
+  const leaks = await checkLeaks(context, { path, version, keys, isLeak });
+  if (isUnread && !isOnlyUnreadWrite(progress, leaks)) return recordUnread(context, version);
+  const isComplete = isDelivered && isSuccess(deliveryInventory(context.state));
+  if (isComplete || keys.length > 1) await recordKeys(context, { progress, version, leaks, isComplete });
+}
+
+/** Some of several keys may have reached all their holders, and a leak may have left a step for a person. */
+function needsPartialRecord({ properties, replacesLeak }: VersionState): boolean {
+  return properties.length > 1 || replacesLeak === true;
+}
+
+/** A write that nothing reads verifies its version, unless others may await an earlier write. */
+function isOnlyUnreadWrite(
+  { before, lastProvenVersion }: VersionState,
+  leaks: LeakDecision | undefined,
+): boolean {
+  return (before === 1 || before === lastProvenVersion) && (leaks?.leaked.length ?? 0) === 0;
+}
+
+interface Delivered {
+  /** The state from before the leaks were checked. What that check adds only holds back its own key. */
+  readonly progress: VersionState;
+  readonly version: number;
+  readonly leaks: LeakDecision | undefined;
+  /** Whether all the written keys have reached their holders. */
+  readonly isComplete: boolean;
+}
+
+async function recordKeys(context: StepContext<VersionState>, delivered: Delivered): Promise<void> {
+  const { path, lastProvenVersion } = context.state;
+  const { version, leaks } = delivered;
   let unrecorded: string | undefined;
   try {
     const call = context.within(timeoutMs);
     const { keys, earlier = [] } = await retryWhileUnavailable(context.clock, call, () =>
-      findKeysToRecord({ ...context, call }, context.state, isComplete),
+      findKeysToRecord({ ...context, call }, delivered),
     );
     if (keys?.length === 0) return;
     const used = await findUsage(context, version, { keys, earlier });
     unrecorded = await recordVerifiedVersion(context, path, version, {
       before: lastProvenVersion,
       keys,
+      leaks,
       usage: used,
       more: confirmations(context, version, keys),
     });
@@ -102,14 +148,12 @@ export async function recordVerified(context: StepContext<VersionState>, isCompl
   if (unrecorded !== undefined && context.state.unrecorded === undefined) context.update({ unrecorded });
 }
 
-/** Records that nothing reads the written keys. That verifies the version, unless others may await an earlier write. */
-export async function recordUnread(context: StepContext<VersionState>): Promise<void> {
-  const { path, write, before, lastProvenVersion, properties } = context.state;
-  if (before === 1 || before === lastProvenVersion) return recordVerified(context);
-  if (write.version === undefined) return;
+/** Records that nothing reads the written keys. */
+async function recordUnread(context: StepContext<VersionState>, version: number): Promise<void> {
+  const { path, properties } = context.state;
   const keys = properties.map(({ name }) => name);
   const access = { vault: context.vault, call: context.within(timeoutMs) };
-  await updateHistory(access, path, usage(write.version, keys, keys)).catch((error: unknown) => {
+  await updateHistory(access, path, usage(version, keys, keys)).catch((error: unknown) => {
     if (isInterruption(error, context.call)) throw error;
     context.update({ unrecorded: describeRecordError(error) });
   });
@@ -152,23 +196,41 @@ interface KeysToRecord {
 
 async function findKeysToRecord(
   context: Context,
-  state: VersionState,
-  isComplete: boolean,
+  { progress: state, leaks, isComplete }: Delivered,
 ): Promise<KeysToRecord> {
-  const { path, before, lastProvenVersion, properties } = state;
+  const { path, before, properties } = state;
   const planning = inspectionContextOf(context, state);
   const keys = properties.map(({ name }) => name);
-  if (!isComplete) return { keys: await findDeliveredKeys(planning, state, { path, keys }) };
-  if (before === 0 || before === lastProvenVersion || state.hasNoEarlierWrite) return {};
+  const { leaked = [], open = [] } = leaks ?? {};
+  if (!isComplete)
+    return {
+      keys: await findDeliveredKeys(planning, state, {
+        path,
+        keys: keys.filter((key) => !open.includes(key)),
+      }),
+    };
+  // Someone else's write may have replaced a leaked value, which nothing has taken out of the pods yet.
+  const hasOtherLeak = leaked.some((key) => !keys.includes(key));
+  if (!hasOtherLeak && hasOnlyOwnWrite(state)) return {};
   const metadata = await context.vault.metadata(path, context.call);
   const isOwn = readVersionRecords(metadata).some(({ version }) => version === before);
   // If the metadata doesn't show the keys of the bot's earlier write, it may have changed any of them.
   const isUnknown = isOwn && findUnverifiedWrites(metadata) === undefined;
-  const pending = findPendingKeys(metadata).filter((key) => !keys.includes(key));
+  const pending = [...new Set([...findPendingKeys(metadata), ...leaked])].filter(
+    (key) => !keys.includes(key),
+  );
   const earlier = isUnknown ? [undefined, ...pending] : pending;
   const isDelivered = await Promise.all(
-    earlier.map((key) => wasDeliveredToo(planning, state, { path, metadata }, key)),
+    earlier.map(
+      async (key) =>
+        !open.some((each) => each === key) &&
+        (await wasDeliveredToo(planning, state, { path, metadata }, key)),
+    ),
   );
   if (isDelivered.every(Boolean)) return { earlier: pending };
   return { keys: [...keys, ...earlier.flatMap((key, index) => (isDelivered[index] ? (key ?? []) : []))] };
+}
+
+function hasOnlyOwnWrite({ before, lastProvenVersion, hasNoEarlierWrite }: VersionState): boolean {
+  return before === 0 || before === lastProvenVersion || hasNoEarlierWrite === true;
 }

@@ -13,6 +13,16 @@ export const leakReasons = {
   'passes-on-leaked-value': {
     it: 'puts the value into manifests, and Chatelaine can’t see which workloads get it from there. Check that they have restarted',
   },
+  'older-than-edit': {
+    it: 'has a pod from before the last edit of its ExternalSecret, and so may still have the leaked value',
+  },
+  'leaked-key-unread': {
+    it: 'isn’t delivered to any Secret, so Chatelaine can’t see what used its leaked value',
+  },
+  'leak-unchecked': withParameters(
+    { error: z.string() },
+    ({ error }) => `couldn’t check what still has the leaked value: ${error}. Sync the secret to check again`,
+  ),
   /** `unit` is the Kustomization or Application. */
   'applied-from-git': withParameters(
     { deployer: z.string(), unit: z.string(), isEncrypted: z.boolean() },

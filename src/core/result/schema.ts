@@ -251,6 +251,13 @@ const todo = listOf('Items of the to-do list that you have permission to view, m
       'After a bad write outside Chatelaine: the last version that is known to have synced or worked. It may have a leaked value',
     )
     .optional(),
+  waitsFor: z
+    .enum(['copy', 'pod', 'confirmation'])
+    .describe(
+      'For a leaked value that is replaced: a key that may contain it, a pod that the bot can’t restart, or your confirmation that nothing uses it',
+    )
+    .optional(),
+  copyKey: text('With `waitsFor: copy`: the key to set').optional(),
   missing: listOf('For `key-missing`: what each workload lacks', {
     workload: text('Kind and `namespace/name`'),
     secret: text('Name of the Kubernetes Secret'),
@@ -377,7 +384,7 @@ export const CommandResult = z.strictObject({
   operation: text('Kind of operation, such as `rotate`, `rotate-role` or `sync`').optional(),
   secret: text('`namespace/name` of the ExternalSecret that was specified in the command').optional(),
   upToDate: flag(
-    'Whether the bot verified that everything that uses the secret has the newest value. Only returned by `secret status`',
+    'Whether the bot verified that everything that uses the secret has the newest value. Only returned by `secret status` and `secret sync`',
   ).optional(),
   paths: paths.optional(),
   keys: exportedKeys.optional(),

@@ -42,7 +42,7 @@ export function reportError(card: Card, code: ErrorCode): Report {
   return { ...card, result: { version: resultVersion, outcome: 'failed', error } };
 }
 
-/** Only a green card, an open pull request or the command's own word can make a change count as done. */
+/** Only a green card, a verified sync, an open pull request or the command's own word can make a change count as done. */
 function outcomeOf(
   command: Command,
   answer: CommandReply,
@@ -71,7 +71,7 @@ function isPartlyDone({ workloads = [], batch }: ResultFacts): boolean {
 
 function outcomeOfOperation(
   state: Extract<Card['state'], 'working' | 'waiting' | 'warning' | 'info'>,
-  { operation, pullRequest }: ResultFacts,
+  { operation, pullRequest, upToDate }: ResultFacts,
 ): CommandResult['outcome'] {
   switch (state) {
     case 'working':
@@ -81,8 +81,10 @@ function outcomeOfOperation(
     case 'warning':
       return 'partial';
     case 'info':
-      // A sync ends with an `info` card if every ExternalSecret has synced but a workload can't be verified.
-      return operation === 'sync' ? 'partial' : 'not-started';
+      // A sync ends with an `info` card if every ExternalSecret has synced but a workload can't be verified, or if it
+      // only doubts another key.
+      if (operation !== 'sync') return 'not-started';
+      return upToDate ? 'done' : 'partial';
   }
 }
 

@@ -3,6 +3,7 @@
 import { KeyName } from '../../core/names/names.ts';
 import type { IssuerEntry } from '../../core/ports/issuers.ts';
 import type { CredentialRecord } from '../metadata/credentials.ts';
+import type { StoredLeakHold } from '../metadata/leak-holds.ts';
 import type { StoredLocation } from '../metadata/locations.ts';
 import type { LoginTest } from '../metadata/login-tests.ts';
 import type { LoginEvidence } from '../metadata/values/evidence.ts';
@@ -40,6 +41,8 @@ export interface KeyFacts {
   readonly deliveredVersion: number;
   /** Whether the bot has written the key since that version. Undefined if the metadata doesn't say which keys it wrote. */
   readonly isWrittenSince: boolean | undefined;
+  /** What the last delivery left for a person to do about a leaked value. */
+  readonly hold?: StoredLeakHold | undefined;
   /** The values about which anything is known, oldest first. */
   readonly values: readonly KnownValue[];
   /** The versions that gave it another value, newest first. */

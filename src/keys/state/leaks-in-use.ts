@@ -31,6 +31,40 @@ export function replacesLeakInPods(
   });
 }
 
+export interface LeakInUse {
+  readonly key: KeyName;
+  /** The version that replaced the key's last leaked value. Undefined if that value is still the current one. */
+  readonly replacedIn: number | undefined;
+}
+
+/** Lists the keys with a leaked value whose replacement isn't recorded as delivered, unless its leak was dismissed. */
+export function findLeaksInUse(setup: PathSetup, metadata: Dated): readonly LeakInUse[] {
+  return reportedKeys(metadata).flatMap((key) => {
+    const facts = readKeyFacts(setup, metadata, key);
+    const values = facts.values.filter(
+      (each) => each.leaked !== undefined && !each.isDismissed && !isOutOfUse(facts, each),
+    );
+    if (values.length === 0) return [];
+    const replacedIn = Math.max(...values.map((each) => each.replacedIn ?? Number.NaN));
+    return { key, replacedIn: Number.isNaN(replacedIn) ? undefined : replacedIn };
+  });
+}
+
+export interface LeakInPods extends LeakInUse {
+  readonly replacedIn: number;
+}
+
+/** Lists the keys whose leak would close if the current version were recorded as delivered. */
+export function findLeaksInPods(setup: PathSetup, metadata: Dated): readonly LeakInPods[] {
+  return findLeaksInUse(setup, metadata).flatMap(({ key, replacedIn }) =>
+    replacedIn === undefined ? [] : { key, replacedIn },
+  );
+}
+
+export function hasDismissedLeak(setup: PathSetup, metadata: Dated, key: KeyName): boolean {
+  return readKeyFacts(setup, metadata, key).values.some(({ isDismissed }) => isDismissed);
+}
+
 export function findUndismissedLeaks(setup: PathSetup, metadata: Dated): readonly KeyWork[] {
   return keyStatesOf(setup, metadata)
     .flatMap(({ leaks }) => leaks)

@@ -4,6 +4,7 @@ import { daysUntil } from '../../core/expiry-date.ts';
 import { KeyName } from '../../core/names/names.ts';
 import { dayMs } from '../../core/time.ts';
 import { type CredentialRecord, isDueForDeletion } from '../metadata/credentials.ts';
+import type { StoredLeakHold } from '../metadata/leak-holds.ts';
 import {
   credentialsIn,
   findLastConfirmed,
@@ -49,11 +50,13 @@ export interface KeyWork {
   readonly isByHand?: boolean;
   /** Set if only a person can tell when to revoke the value, because nothing has shown that its replacement works. */
   readonly isUntested?: boolean;
+  /** What a person has to do before a sync can close the leak. */
+  readonly hold?: StoredLeakHold;
   /** Why a replaced value may still work, although no pod needs to have it. */
   readonly doubt?: 'still-accepted' | 'untested' | 'untestable' | 'replacement-refused' | undefined;
 }
 
-type Finding = Pick<KeyWork, 'kind' | 'next' | 'date' | 'doubt' | 'isSetInApp' | 'isUntested'>;
+type Finding = Pick<KeyWork, 'kind' | 'next' | 'date' | 'doubt' | 'isSetInApp' | 'isUntested' | 'hold'>;
 
 export type KeyStep = Omit<Finding, 'kind' | 'date'>;
 
@@ -111,7 +114,11 @@ const stepsAfterLeak: Record<ValueState, (facts: KeyFacts, value: KnownValue) =>
     isCurrentRefused(facts)
       ? { next: stepAfterRefusal(facts), doubt: 'replacement-refused' }
       : stepToEnd(facts, value),
-  'in-pods': () => ({ next: 'sync' }),
+  // A hold from before the replacement is about an earlier leak.
+  'in-pods': ({ hold }, { replacedIn = 0 }) => ({
+    next: 'sync',
+    ...(hold && hold.version >= replacedIn && { hold }),
+  }),
   retired: () => undefined,
 };
 

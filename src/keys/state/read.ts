@@ -6,6 +6,8 @@ import { readChanges } from '../metadata/changes.ts';
 import { readCredentialRecords, wasRotatedAtIssuer } from '../metadata/credentials.ts';
 import { createdTimeOf, type Dated } from '../metadata/dates.ts';
 import { readDeliveredVersion } from '../metadata/delivered-keys.ts';
+import { readIndependentKeys } from '../metadata/independent-keys.ts';
+import { readLeakHold, type StoredLeakHold } from '../metadata/leak-holds.ts';
 import { readLocations } from '../metadata/locations.ts';
 import { checkOfIssuer, type LoginTest, readLoginTest } from '../metadata/login-tests.ts';
 import { readLastRestore } from '../metadata/restores.ts';
@@ -20,6 +22,7 @@ import { issuerEntriesAt, keysOfEntry, type WorkerPort } from '../selection/issu
 import { loginChecksAt } from '../selection/login-checks.ts';
 import { assess, type KeyState } from './assess.ts';
 import { type KeyFacts, mayBeOnServer } from './facts.ts';
+import { lastWriteOf } from './last-writes.ts';
 import { type KeyEvidence, type PathSetup, readKeyEvidence } from './read-evidence.ts';
 import { readReplacements } from './read-replacements.ts';
 import { findReadable, readValues } from './read-values.ts';
@@ -72,11 +75,26 @@ export function readKeyFacts(setup: PathSetup, metadata: Dated, key: KeyName): K
     beforeOutsideWrite: findVersionBeforeOutsideWrite(setup, metadata, key),
     deliveredVersion,
     isWrittenSince: findUnverifiedWrites(metadata) && findPendingKeys(metadata).includes(key),
+    hold: findOpenHold(metadata, key),
     values,
     replacements: readReplacements(metadata, { key, values, deliveredVersion }),
     ...lastTestOf(metadata, check ? known : lastIssuerTest(setup, metadata, key)),
     credentials: readCredentialRecords(metadata, key),
   };
+}
+
+/** A possible copy stops holding a leak once it is written, or a person says that it contains nothing. */
+function findOpenHold(metadata: Dated, key: KeyName): StoredLeakHold | undefined {
+  const hold = readLeakHold(metadata, key);
+  // A restore of Vault may have taken that version away.
+  if (hold === undefined || hold.version > metadata.currentVersion) return undefined;
+  if (hold.waitsFor !== 'copy') return hold;
+  const { copy, version } = hold;
+  const isSettled =
+    lastWriteOf(metadata, copy) > version ||
+    readIndependentKeys(metadata).includes(copy) ||
+    readLocations(metadata, [copy]).get(copy) === 'not-secret';
+  return isSettled ? undefined : hold;
 }
 
 /**

@@ -8,7 +8,8 @@ import type { MetadataChange, MetadataPatch, SecretMetadata, Vault } from '../..
 import { unusedKeysPatch } from '../metadata/changes.ts';
 import { credentialRecordsPatch, readCredentialRecords } from '../metadata/credentials.ts';
 import type { Dated } from '../metadata/dates.ts';
-import { readDeliveredVersion } from '../metadata/delivered-keys.ts';
+import { deliveredKeysPatch, readDeliveredVersion } from '../metadata/delivered-keys.ts';
+import { leakHoldsPatch } from '../metadata/leak-holds.ts';
 import { checkOfIssuer, type LoginTest, loginTestPatch } from '../metadata/login-tests.ts';
 import { combineChanges, updateHistory } from '../metadata/update.ts';
 import { type Evidence, evidencePatch, keysWithEvidence } from '../metadata/values/evidence.ts';
@@ -20,7 +21,7 @@ import { readVersionRecords } from '../metadata/versions.ts';
 import type { WorkerPort } from '../selection/issuer-entries.ts';
 import { afterLogin, afterWrite, confirmed, findValue, type LoginObservation } from './evidence.ts';
 import { loginCheckAuthor } from './facts.ts';
-import { findOverwrittenKey, firstVersionOfValue, setupOf } from './read.ts';
+import { findOverwrittenKey, firstVersionOfValue, keyStateOf, setupOf } from './read.ts';
 import { type KeyEvidence, type PathSetup, readKeyEvidence } from './read-evidence.ts';
 import { coversInReport } from './read-values.ts';
 
@@ -280,4 +281,24 @@ function oldAnswerToStore(
   const earlier = isSameValue && !isConfirmed ? last.old : undefined;
   const isPreviousOpen = findValue(evidence, firstVersionOf, firstVersionOf(version) - 1) !== undefined;
   return old === undefined || (old === 'refused' && isPreviousOpen) ? earlier : old;
+}
+
+/**
+ * Records a person's word that nothing has the leaked values whose holds ask for it. That doesn't show that the new values
+ * work, so they count as unused. Safe to repeat.
+ */
+export function unseenDelivery(setup: PathSetup, keys: readonly KeyName[]): MetadataChange {
+  return (metadata) => {
+    const held = keys.flatMap((key) => keyStateOf(setup, metadata, key).leaks);
+    const changes = held.flatMap(({ key, hold }): readonly MetadataChange[] =>
+      hold?.waitsFor === 'confirmation'
+        ? [
+            usage(hold.version, [key], [key]),
+            (each) => deliveredKeysPatch(each, hold.version, [key]),
+            (each) => leakHoldsPatch(each, new Map([[key, undefined]])),
+          ]
+        : [],
+    );
+    return combineChanges(metadata, changes);
+  };
 }

@@ -23,7 +23,7 @@ import {
   writeOf,
 } from '../../changes/operations/version/steps.ts';
 import { noteNewerVersion } from '../../changes/write/newer-version.ts';
-import { recordVerified } from '../../changes/write/record.ts';
+import { recordDelivery } from '../../changes/write/record.ts';
 import { recordVerifiedVersion } from '../../changes/write/record-version.ts';
 import { changeOfVersion, touchedByVersion } from '../../changes/write/state.ts';
 import { vaultLock } from '../../changes/write/vault-lock.ts';
@@ -260,7 +260,7 @@ async function recordRestoreVerified(context: StepContext<RestoreState>, item: R
   if (write.state !== 'written' || write.version === undefined) return;
   // If the value was held back, no pod has restarted, so they may still lack the restored version.
   const wasHeldBack = item.loginChecks?.some(({ testsFirst, holdsClients }) => testsFirst ?? holdsClients);
-  if (lastProvenVersion !== restores) return wasHeldBack ? undefined : recordVerified(context);
+  if (lastProvenVersion !== restores) return wasHeldBack ? undefined : recordDelivery(context);
   const unrecorded = await recordVerifiedVersion(context, path, write.version, { before: restores });
   if (unrecorded !== undefined) context.update({ unrecorded });
 }

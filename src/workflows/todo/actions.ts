@@ -98,6 +98,12 @@ const confirmUnused: NextStep = {
   }),
 };
 
+const setCopy: NextStep = {
+  permission: 'set',
+  action: (item) =>
+    nextSteps.set.action(item, workSubject({ ...item, idKey: undefined, key: item.dueKeys?.[0] })),
+};
+
 const provideMissing = stepOnSecret('rotate', 'Provide the values of', 'secret new');
 
 const recoverLost = stepOnSecret('read', 'Show how to recover', 'secret status');
@@ -144,6 +150,7 @@ function nextStepOf(item: WorkItem): NextStep {
 }
 
 function stepWithoutObstacle(item: WorkItem): NextStep {
+  if (item.hold?.waitsFor === 'copy') return setCopy;
   if (item.wayBack && wayBackActions(item.target, item.wayBack).length === 0) return nextSteps.inspect;
   if (item.kind === 'leaked' && item.next === 'confirm' && item.key !== undefined) return confirmUnused;
   return item.missingKeys === undefined ? stepForKind(item) : provideMissing;
@@ -226,7 +233,7 @@ export function nextActions(
 }
 
 function replacesLeak(item: WorkItem): boolean {
-  const isReplacement = [nextSteps.set, nextSteps.rotate].includes(nextStepOf(item));
+  const isReplacement = [nextSteps.set, nextSteps.rotate, setCopy].includes(nextStepOf(item));
   return isReplacement && item.kind === 'leaked' && item.role === undefined;
 }
 

@@ -57,7 +57,7 @@ export interface Subject {
 
 /** What a kind of item has found. */
 export interface WorkFinding
-  extends Pick<KeyWork, 'doubt' | 'isSetInApp' | 'isByHand' | 'isUntested'>,
+  extends Pick<KeyWork, 'doubt' | 'isSetInApp' | 'isByHand' | 'isUntested' | 'hold'>,
     Pick<Subject, 'missingKeys' | 'missingStore' | 'loss' | 'unmet' | 'wayBack'> {
   readonly key?: string | undefined;
   /** Set if `key` is the secret of a credential, and the finding also applies to its ID. */

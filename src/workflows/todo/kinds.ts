@@ -14,6 +14,7 @@ import { describeMissingStore, missingStoreAdvice } from '../../engine/permissio
 import type { KeyWork } from '../../keys/state/open-work.ts';
 import {
   findFailingSync,
+  findLeakedKeys,
   findLeakedVersionsToDelete,
   findLostEncryptionKeys,
   findOverdueKeys,
@@ -31,8 +32,9 @@ const rows = {
   leaked: {
     label: 'leaked',
     isWarning: true,
-    find: (subject, now) => [...keyWorkOf('leaked')(subject, now), ...findLeakedPassword(subject)],
-    describe: (what, item) => (item.isCopy ? describeCopiedLeak : describeLeak)(what, item),
+    find: (subject) => [...findLeakedKeys(subject), ...findLeakedPassword(subject)],
+    describe: (what, item) =>
+      describeHeldLeak(what, item) ?? (item.isCopy ? describeCopiedLeak : describeLeak)(what, item),
   },
   revoked: {
     label: 'revoked',
@@ -215,6 +217,22 @@ function describeLeak(what: string, item: LocatedFinding): Text {
   if (isReplaced && next !== 'revoke')
     return `Replace ${what} again: its leaked value (v${version}) may be back in use.`;
   return next === 'revoke' ? describeUnrevokedLeak(what, item) : `Replace ${what}: its value has leaked.`;
+}
+
+function describeHeldLeak(
+  what: string,
+  { hold, target, path, isOrphaned }: LocatedFinding,
+): Text | undefined {
+  if (hold === undefined || isOrphaned) return undefined;
+  if (hold.waitsFor === 'copy')
+    return [
+      `${hold.copy} may still contain the leaked value of ${what}. Set a new ${hold.copy}. If it doesn’t contain that value, run `,
+      botCommand('secret policy', { target, properties: [hold.copy], path, independent: true }),
+      '.',
+    ];
+  return hold.waitsFor === 'pod'
+    ? `A pod that Chatelaine can’t restart may still have the leaked value of ${what}. Let it finish or replace it yourself, then sync. If it is still there, the sync names it.`
+    : `${what} has leaked, and has a new value, but Chatelaine can’t see what uses it. Make sure that nothing still has the old one, then confirm that.`;
 }
 
 function describeUnrevokedLeak(

@@ -86,11 +86,14 @@ export function distinctProblems<Item extends Related>(items: readonly Item[]): 
     !item.key &&
     !item.dismissal &&
     (overdue.get(item.path) ?? []).some((each) => withStep(item).dueKeys?.includes(each.key ?? '') ?? true);
+  // A sync only verifies such a path after the leak's own step.
+  const held = new Set(items.filter((each) => isOpenLeak(each) && each.hold).map(({ path }) => path));
   const isCovered = (item: Related): boolean =>
+    (item.kind === 'undelivered' && item.next === 'sync' && !item.needsUndo && held.has(item.path)) ||
     isDueTwice(item) ||
     (agingKinds.includes(item.kind) && !item.dismissal && leaked.has(valueOf(item))) ||
     (item.kind === 'overdue' && undone.has(valueOf(item)));
-  if (blockers.size + leaked.size + undone.size + overdue.size === 0) return items;
+  if (blockers.size + leaked.size + undone.size + overdue.size + held.size === 0) return items;
   return items.filter((item) => {
     const { kind, key, path, dismissal, isBeingChecked } = item;
     if (isCovered(item)) return false;

@@ -72,7 +72,8 @@ function describeObstacle(item: WorkItem): Text {
   return formatMarkup(` ${capitalise(error.problem)}.${hasAdvice ? ` ${error.next}` : ''}`);
 }
 
-function describeChangeElsewhere({ isSetInApp, isShared, next, doubt }: WorkItem): string | undefined {
+function describeChangeElsewhere({ isSetInApp, isShared, next, doubt, hold }: WorkItem): string | undefined {
+  if (hold !== undefined) return undefined;
   if (isSetInApp)
     return ' Its server refused a new value from Vault, so change it in the app first, then enter it.';
   return isShared && next === 'set' && doubt === undefined
@@ -104,6 +105,8 @@ export function workFacts(item: WorkItem): ResultEntry<'todo'> {
     untested: item.isUntested || undefined,
     needsUndo: item.needsUndo,
     lastWorkingVersion: item.wayBack?.version,
+    waitsFor: item.hold?.waitsFor,
+    copyKey: item.hold?.waitsFor === 'copy' ? item.hold.copy : undefined,
     missing: item.unmet?.map(({ workload, secret, keys, isStuck }) => ({
       workload: formatWorkload(workload),
       secret,

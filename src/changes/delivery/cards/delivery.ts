@@ -15,6 +15,7 @@ import { describeDuration } from '../../../core/time.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import type { Inventory } from '../../verdict/inventory.ts';
 import {
+  describeCopies,
   hiddenHolderLines,
   reasonsOf,
   scopeLine,
@@ -26,7 +27,7 @@ import { isUndoFutile, isValueSuspect } from '../blame.ts';
 import { deliveryInventory } from '../inventory.ts';
 import { describeLogins, describeRetestedLogins, loginSteps, unrecordedLoginLines } from '../logins/cards.ts';
 import { unrevokedLogins } from '../logins/holders.ts';
-import { isMountOnly } from '../other-holders.ts';
+import { isMountOnly, isNeutralDoubt } from '../other-holders.ts';
 import { hasFailure, isUnfinished, settleMsOf, type TargetedDelivery } from '../state.ts';
 import { visibilityFor, visibleState } from '../visible-state.ts';
 import { adviceLines, canSync, syncAction } from './advice.ts';
@@ -219,9 +220,11 @@ function concludeSuccess(state: TargetedDelivery, inventory: Inventory, wording:
   const isExplained = wording.omitsUpToDateWorkloads ?? assumptionLines(state).length > 0;
   const unconfirmed = isExplained ? [] : unconfirmedLines(inventory);
   const logins = (wording.isNewValue ? describeLogins : describeRetestedLogins)(state.loginChecks);
+  const copies = noted.filter(isNeutralDoubt);
   return {
     ...complete,
     state: cardStateOf(verdict),
+    ...(copies.length > 0 && { state: 'info', title: [complete.title, describeCopies(copies)].flat() }),
     lines: [...lines, ...logins, ...unconfirmed, ...reasonsOf(noted)],
   };
 }

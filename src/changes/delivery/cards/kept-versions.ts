@@ -8,8 +8,18 @@ import type { LeakedVersions, TargetedDelivery, UnprovenVersions } from '../stat
 const listVersions = (versions: readonly number[]): string => listInProse(versions.map((each) => `v${each}`));
 
 /** Ends a result with what became of the leaked versions, and with the leak that comes next. */
-export function leakLines({ leakedVersions = [], openLeak }: TargetedDelivery): readonly Text[] {
-  const lines = leakedVersions.flatMap(leakedVersionLines);
+export function leakLines(state: TargetedDelivery): readonly Text[] {
+  const { target, leakedVersions = [], unconfirmedLeaks = [], openLeak } = state;
+  const lines = [
+    ...leakedVersions.flatMap(leakedVersionLines),
+    ...unconfirmedLeaks.map(
+      ({ path, key }): Text => [
+        `The leak of ${quoteIfWord(key)} stays open. Once nothing has the old value, confirm that with `,
+        botCommand('secret revoked', { target, properties: [key], path, unused: true }),
+        '.',
+      ],
+    ),
+  ];
   if (openLeak === undefined) return lines;
   const step = openLeak.needsRevoking
     ? 'Revoke it where it was issued, then enter a new one.'

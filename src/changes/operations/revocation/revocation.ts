@@ -14,6 +14,7 @@ import { stepsWithCredentials } from '../../issuers/plan-steps.ts';
 import { revokeReplaced } from '../../issuers/revoke.ts';
 import { credentialFacts } from '../../issuers/state.ts';
 import { hasEverythingSwitched } from '../../issuers/switched.ts';
+import { checkLeaks } from '../../leaks/check.ts';
 import { recordVerifiedVersion } from '../../write/record-version.ts';
 import { restartAndTest, syncAndTest } from '../version/steps.ts';
 import { revocationCard } from './cards.ts';
@@ -65,6 +66,9 @@ async function revokeIfForced(context: StepContext<RevocationState>): Promise<vo
 async function revokeIfSwitched(context: StepContext<RevocationState>): Promise<void> {
   const { path, version, revokesFirst, verifiesVersion } = context.state;
   if (revokesFirst || !(await hasEverythingSwitched(context))) return;
-  if (verifiesVersion) await recordVerifiedVersion(context, path, version);
+  if (verifiesVersion) {
+    const leaks = await checkLeaks(context, { ...replacedKeys(context.state), version });
+    await recordVerifiedVersion(context, path, version, { leaks });
+  }
   await revokeReplaced(context, version);
 }

@@ -13,11 +13,11 @@ import { databaseUserKey } from '../../../keys/metadata/seen-secrets.ts';
 import { findPendingKeys } from '../../../keys/metadata/unverified-writes.ts';
 import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
 import { unconfirmedKeys } from '../../../keys/state/assess.ts';
+import { findLeaksInPods } from '../../../keys/state/leaks-in-use.ts';
 import { keyStatesOf, setupOf } from '../../../keys/state/read.ts';
 import { findKeysAwaitingUse } from '../../../keys/state/read-replacements.ts';
 import { checkPasswordsSet } from '../../checks/path-checks.ts';
 import { checkRestarts } from '../../checks/restarts.ts';
-import { findUnverifiedParsing } from '../../checks/substitution.ts';
 import { expectsPods, type ObservedConsumer, observeConsumers } from '../../delivery/observe-pods.ts';
 import {
   choicesOf,
@@ -36,10 +36,8 @@ import { planDelivery } from '../../delivery/plan/plan.ts';
 import { keepsPreviousValue, mayRestart } from '../../delivery/plan/restart-decision.ts';
 import { type DatabaseUserProgress, formatWorkload } from '../../delivery/state.ts';
 import { type ActiveUser, readActiveUser } from '../../holders/active-user.ts';
-import { findUnverifiedAmbiguousPaths } from '../../holders/ambiguous-paths.ts';
 import { currentLocations } from '../../holders/current-locations.ts';
-import { findUnverifiedFirstStart } from '../../holders/first-start.ts';
-import { findUnverifiedHashes } from '../../holders/hashes.ts';
+import { findLastingDoubts } from '../../holders/doubts.ts';
 import {
   hasRead,
   mayHaveReadStale,
@@ -144,7 +142,9 @@ export async function planSync(
     paths,
     isRestartForced: mode === 'all',
   });
-  const parsing = await Promise.all(paths.map((each) => findUnverifiedParsing(context, each)));
+  const doubts = await Promise.all(
+    paths.map((each) => findLastingDoubts(context, { ...each, target: secret.name })),
+  );
   const restarted = consumers.map(({ reader }) => reader);
   const unreached = await Promise.all(
     // `others` covers the keys that are known to have changed.
@@ -161,10 +161,7 @@ export async function planSync(
         ...others,
         ...missingKeyHolders(unreached.flatMap(({ missing }) => missing)),
         ...databases.unchecked,
-        ...parsing.flat(),
-        ...paths.flatMap((each) => findUnverifiedAmbiguousPaths(context, each)),
-        ...paths.flatMap((each) => findUnverifiedFirstStart(context, secret.name, each)),
-        ...paths.flatMap((each) => findUnverifiedHashes(context, secret.name, each)),
+        ...doubts.flat(),
       ],
       unloaded,
       doubtAbout,
@@ -228,6 +225,7 @@ export async function planSync(
         ...lastSyncOf(secret.readers.filter((each) => pathsOf(each).includes(path))),
         ...(undelivered.length > 0 && { undelivered }),
         ...(unused.length > 0 && { unused }),
+        ...(findLeaksInPods(setupOf(context, path), metadata).length > 0 && { isLeak: true as const }),
         ...findEnteredKeys(context, path, metadata),
       };
       if (confirms.length > 0) return { ...planned, confirms };

@@ -22,6 +22,8 @@ export const SyncState = z.strictObject({
       confirms: z.array(KeyName).optional(),
       /** The keys that a person entered, and that their issuer may have refused. */
       entered: z.array(KeyName).optional(),
+      /** Set if the version replaces a leaked value that pods may still have. */
+      isLeak: z.literal(true).optional(),
     }),
   ),
   /** For a user pair, the login to record as verified at the same time. */

@@ -26,12 +26,18 @@ import {
 } from '../../delivery/state.ts';
 import { takeOverFromReloader } from '../../delivery/steps/prepare.ts';
 import { restartConsumers } from '../../delivery/steps/restart.ts';
+import { checkLeaks } from '../../leaks/check.ts';
 import { finishLeaks } from '../../leaks/finish.ts';
 import { recordWayBack } from '../../way-back/record.ts';
 import { findDeliveredKeys } from '../../write/delivered-keys.ts';
 import { checkNewest } from '../../write/newer-version.ts';
 import { recordVerifiedSwitch } from '../../write/record-user-pair.ts';
-import { clearStaleRead, recordStaleRead, recordVerifiedVersion } from '../../write/record-version.ts';
+import {
+  clearStaleRead,
+  type LeakDecision,
+  recordStaleRead,
+  recordVerifiedVersion,
+} from '../../write/record-version.ts';
 import { findUnusedKeys } from '../../write/unused-keys.ts';
 import { testAtIssuer } from '../set/test-at-issuer.ts';
 import { restartAndTest, syncAndTest } from '../version/steps.ts';
@@ -68,13 +74,7 @@ export const sync = defineOperation({
     { name: 'prepare', run: prepareClusters },
     { name: 'sync', run: (context) => testEntered(context).then(() => syncAndTest(context)) },
     { name: 'restart', run: (context) => restartAndTest(context, undefined, restartAfterReloader) },
-    {
-      name: 'prove',
-      run: (context) =>
-        (isVerifiedEverywhere(context.state) ? recordVerified(context) : recordKeys(context)).then(() =>
-          noteWayBack(context),
-        ),
-    },
+    { name: 'prove', run: (context) => recordDelivery(context).then(() => noteWayBack(context)) },
   ],
 });
 
@@ -180,13 +180,32 @@ async function isSuperseded(context: StepContext<SyncState>): Promise<boolean> {
   return !isVerifiedEverywhere(context.state);
 }
 
-async function recordVerified(context: StepContext<SyncState>): Promise<void> {
+interface Checked {
+  /** The state from before the leaks were checked. What that check adds only holds back its own key. */
+  readonly progress: SyncState;
+  readonly leaks: ReadonlyMap<VaultPath, LeakDecision | undefined>;
+}
+
+async function recordDelivery(context: StepContext<SyncState>): Promise<void> {
+  const progress = context.state;
+  if (isBroken(progress)) return;
+  const leaks = new Map<VaultPath, LeakDecision | undefined>();
+  for (const { path, version, isLeak } of progress.versions)
+    leaks.set(path, isLeak && (await checkLeaks(context, { path, version, isLeak })));
+  const checked = { progress, leaks };
+  return isVerifiedEverywhere(context.state)
+    ? recordVerified(context, checked)
+    : recordKeys(context, checked);
+}
+
+async function recordVerified(context: StepContext<SyncState>, checked: Checked): Promise<void> {
   await checkKeptWorkloads(context);
   const { versions, login, unknown } = context.state;
   if (unhealthyWorkloads(context.state).length > 0 || (await isSuperseded(context))) return;
-  if (unknown.length > 0) return recordKeys(context);
+  if (unknown.length > 0) return recordKeys(context, checked);
   for (const { path, version, confirms, undelivered = [], unused = [] } of versions)
     await recordVerifiedVersion(context, path, version, {
+      leaks: checked.leaks.get(path),
       usage: await findUsage(context, { path, version }, [...new Set([...undelivered, ...unused])]),
       more: confirms ? [confirmation(context, path, version, confirms)] : [],
     });
@@ -209,14 +228,17 @@ async function findUsage(
 }
 
 /** A holder that stays open only holds back its own keys. */
-async function recordKeys(context: StepContext<SyncState>): Promise<void> {
-  const { state } = context;
-  if (isBroken(state)) return;
+async function recordKeys(
+  context: StepContext<SyncState>,
+  { progress: state, leaks }: Checked,
+): Promise<void> {
   for (const { path, version, undelivered = [], confirms = [] } of state.versions) {
     await recordStaleRead(context, { path, version });
     await clearStaleRead(context, { path, version });
     const planning = inspectionContextOf(context, state);
-    const keys = await findDeliveredKeys(planning, state, { path, keys: undelivered }, state.unknown).catch(
+    const { leaked = [], open = [] } = leaks.get(path) ?? {};
+    const candidates = [...new Set([...undelivered, ...leaked])].filter((key) => !open.includes(key));
+    const keys = await findDeliveredKeys(planning, state, { path, keys: candidates }, state.unknown).catch(
       fallBackTo<readonly KeyName[]>([], context.call),
     );
     if (keys.length === 0) continue;
@@ -225,6 +247,7 @@ async function recordKeys(context: StepContext<SyncState>): Promise<void> {
     const confirmed = confirms.filter((key) => keys.includes(key));
     await recordVerifiedVersion(context, path, version, {
       keys,
+      leaks: leaks.get(path),
       usage: await findUsage(context, { path, version }, keys),
       more: [confirmation(context, path, version, confirmed)],
     });
@@ -248,5 +271,6 @@ function syncFacts(state: SyncState): ResultFacts {
       ? []
       : [{ kind: workload.kind, name: formatObjectName(workload), state: holder.state }];
   });
-  return { ...facts, workloads: [...(facts.workloads ?? []), ...unknown] };
+  const upToDate = isVerifiedEverywhere(state) && unknown.length === 0 && state.unsupported === undefined;
+  return { ...facts, upToDate, workloads: [...(facts.workloads ?? []), ...unknown] };
 }

@@ -44,17 +44,11 @@ import { type DatabaseUsage, findDatabaseUsage } from '../../delivery/plan/datab
 import { findDeniedRestarts } from '../../delivery/plan/denied-restarts.ts';
 import type { RestartRules } from '../../delivery/plan/restart-decision.ts';
 import type { OtherHolder } from '../../delivery/state.ts';
-import { findAmbiguousPaths } from '../../holders/ambiguous-paths.ts';
+import { findDoubtsOfWrite } from '../../holders/doubts.ts';
 import { findFirstStartHolders } from '../../holders/first-start.ts';
-import { findReplacedHashes } from '../../holders/hashes.ts';
 import { withRestoredBaselines } from '../../holders/pending-passwords.ts';
 import { readMetadataIfAny } from '../../holders/read-path.ts';
 import { recipientsOfKeys } from '../../holders/recipients.ts';
-import {
-  findPossibleCopies,
-  findWorkloadsWithoutId,
-  isConnectionStringFor,
-} from '../../issuers/dependents.ts';
 import { planLeakedVersions } from '../../leaks/finish.ts';
 import { withClientsHeld } from '../../login-checks/clients.ts';
 import { planLoginChecks } from '../../login-checks/plan.ts';
@@ -142,7 +136,7 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
   };
   const unverifiable = isRestore
     ? findUnverifiableAfterRestore(context, request, metadata)
-    : await findUnverifiableHolders(context, target, source);
+    : await findDoubtsOfWrite(context, { ...source, target });
   const destroysPrevious = dropsCurrentVersion(source);
   const delivery = await planChange(context, {
     target,
@@ -290,25 +284,6 @@ async function findNeededVersion(
   return findDroppedVersion(context, { path, metadata, limit, count: 1, restores });
 }
 
-/** Unless the write is known to end the old credential, at an issuer or in a database, only connection strings count. */
-async function findDependents(
-  context: PlanContext,
-  target: string,
-  { path, keys, existing, metadata, databases, issuers = [] }: KvWrite,
-): Promise<readonly OtherHolder[]> {
-  const isPassword =
-    issuers.some(hasOnePassword) || keys.some((key) => passwordKeys(databases).includes(key));
-  const unchanged = existing.filter((key) => !keys.includes(key));
-  if (!isPassword && issuers.length === 0) {
-    const strings = unchanged.filter((key) => keys.some((changed) => isConnectionStringFor(key, changed)));
-    return findPossibleCopies(context, { target, path, metadata, isPassword: true, unchanged: strings });
-  }
-  return [
-    ...findPossibleCopies(context, { target, path, metadata, isPassword, unchanged }),
-    ...(await findWorkloadsWithoutId(context, issuers)),
-  ];
-}
-
 /** A rotation that names no key is about the secrets in the path, not about its settings. */
 function keysToChooseFrom(
   { action, keys }: VersionRequest,
@@ -363,22 +338,6 @@ export async function assertCanAdd(
   ];
   assertNoRefusal(refusals, activity);
   assertReaderEditable(reader, activity);
-}
-
-/** Finds what may keep the old value, or be unable to use the new one, whatever the pods show. */
-async function findUnverifiableHolders(
-  context: PlanContext,
-  target: string,
-  write: KvWrite,
-): Promise<readonly OtherHolder[]> {
-  const { action, path, keys, existing, metadata } = write;
-  const replaced = { target, path, keys: keys.filter((key) => existing.includes(key)), metadata };
-  return [
-    ...(await findDependents(context, target, write)),
-    ...findAmbiguousPaths(context, write),
-    ...findFirstStartHolders(context, replaced),
-    ...(action === 'rotate' ? findReplacedHashes(context, replaced) : []),
-  ];
 }
 
 function findUnverifiableAfterRestore(

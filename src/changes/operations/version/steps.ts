@@ -7,7 +7,7 @@ import type { OperationStep, StepContext, WatchContext } from '../../../engine/o
 import type { VersionChange } from '../../../keys/metadata/changes.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { afterDelivery } from '../../delivery/after-delivery.ts';
-import { deliveryInventory, isVerifiedEverywhere } from '../../delivery/inventory.ts';
+import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
 import { restartClusters, syncFirstCluster } from '../../delivery/pipeline.ts';
 import { waitForPlannedClusters } from '../../delivery/plan/loading-clusters.ts';
 import { type DeliveryState, isBroken } from '../../delivery/state.ts';
@@ -20,10 +20,9 @@ import {
   testDuringRestarts,
   testOldValue,
 } from '../../login-checks/steps.ts';
-import { verdictOf } from '../../verdict/verdict.ts';
 import { recordWayBack } from '../../way-back/record.ts';
 import { noteNewerVersion } from '../../write/newer-version.ts';
-import { recordUnread, recordVerified, recordVersion } from '../../write/record.ts';
+import { recordDelivery, recordVersion } from '../../write/record.ts';
 import { recordStaleRead, retractVerifiedVersion } from '../../write/record-version.ts';
 import type { VersionState } from '../../write/state.ts';
 import { watchVersion } from '../../write/watch-version.ts';
@@ -108,12 +107,10 @@ export async function verifyVersion(context: StepContext<VersionState>): Promise
   const { state } = context;
   // The attempt before the restarts may have failed.
   await recordStaleRead(context, { path: state.path, version: state.write.version });
-  if (isVerifiedEverywhere(state)) await recordVerified(context).then(() => finishLeaks(context));
-  else if (isBroken(state))
-    await retractVerifiedVersion(context, { path: state.path, version: state.write.version }, state);
-  else if (verdictOf(deliveryInventory(state)).outcome === 'unread') await recordUnread(context);
-  // With several keys, some may have reached all of their holders although others haven't.
-  else if (state.properties.length > 1) await recordVerified(context, false);
+  if (isBroken(state))
+    return retractVerifiedVersion(context, { path: state.path, version: state.write.version }, state);
+  await recordDelivery(context);
+  if (isVerifiedEverywhere(context.state)) await finishLeaks(context);
 }
 
 /** The version that this one replaced may be someone's typo, which an undo must not go back to. */

@@ -2,9 +2,9 @@
 
 import { surveyApps } from '../../../changes/apps/survey.ts';
 import { findUnmet, type UnmetReference } from '../../../changes/apps/unmet.ts';
-import { readersUsedBy } from '../../../changes/checks/restarts.ts';
 import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
 import { formatWorkload } from '../../../changes/delivery/state.ts';
+import { readersUsedBy } from '../../../changes/holders/used-secrets.ts';
 import { findUnreached, missingKeyReason } from '../../../changes/references/holders.ts';
 import { type KeysAfterWrites, readKeysAfter } from '../../../changes/references/key-names.ts';
 import { isGuessedGap } from '../../../changes/references/stuck.ts';

@@ -1,6 +1,7 @@
 /** The guard against a restart without a key that someone has removed from any of the workload's paths. */
 
-import { readersUsedBy, readPaths } from '../../../changes/checks/restarts.ts';
+import { readPaths } from '../../../changes/checks/restarts.ts';
+import { readersUsedBy } from '../../../changes/holders/used-secrets.ts';
 import { findRemovedKeys } from '../../../changes/lost/removed-keys.ts';
 import { nameRemovedKey } from '../../../changes/lost/wording.ts';
 import { isKnownError, isTransient } from '../../../core/errors.ts';

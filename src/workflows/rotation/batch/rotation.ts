@@ -2,24 +2,20 @@
 
 import type { SingleDeliveryState } from '../../../changes/delivery/deliveries.ts';
 import { deliveryInventory } from '../../../changes/delivery/inventory.ts';
-import { uniqueHolders } from '../../../changes/delivery/other-holders.ts';
-import { type PlanContext, planContextOf } from '../../../changes/delivery/plan/context.ts';
-import { unaccountedSecrets } from '../../../changes/delivery/unused-secrets.ts';
-import { findUnrestartedWorkloads } from '../../../changes/leaks/holders.ts';
+import { planContextOf } from '../../../changes/delivery/plan/context.ts';
+import { addHolders } from '../../../changes/leaks/check.ts';
+import { findHoldersOfLeakedRole } from '../../../changes/leaks/holders.ts';
 import { isVisible } from '../../../changes/verdict/inventory.ts';
 import { unusedSecretLines } from '../../../changes/verdict/inventory-cards.ts';
 import { attempt } from '../../../core/async/interruption.ts';
 import { childContext, runChild } from '../../../engine/child.ts';
 import type { Context, StepContext } from '../../../engine/operation.ts';
-import { retractedKeysPatch } from '../../../keys/metadata/delivered-keys.ts';
 import { extendedMarkPatch } from '../../../keys/metadata/leaked-versions.ts';
 import { updateHistory } from '../../../keys/metadata/update.ts';
-import { retractedVersionPatch } from '../../../keys/metadata/versions.ts';
 import { keyStateOf, setupOf } from '../../../keys/state/read.ts';
 import { byUrgency } from '../../todo/order.ts';
 import { assumptionReason, type BatchReason } from '../kinds/batch-reasons.ts';
 import { type BatchResult, requesterVisibility, withReasons } from '../kinds/definition.ts';
-import { writtenVersion } from './progress.ts';
 import {
   kvStateOf,
   type PlannedRotation,
@@ -39,7 +35,9 @@ export async function runRotation(
   const unmarked = isLeak ? await markLeakedVersions(context, rotation, batch.state) : undefined;
   await runChild(rotation.kind.operation, context);
   const planning = planContextOf(context, settings);
-  if (isLeak) await addLeakHolders(context, planning, rotation);
+  // A KV rotation has checked its own leak. That of a role closes with its password, so these only affect the result.
+  if (isLeak && kvStateOf(rotation) === undefined)
+    addHolders(context, findHoldersOfLeakedRole(planning, context.state));
   const result = await rotation.kind.finishInBatch(context, isLeak, planning);
   if (result === 'repeat') return result;
   const assumption = assumptionReason(context.state, requesterVisibility(context));
@@ -99,33 +97,4 @@ async function markLeakedVersions(
     );
     return undefined;
   }).recover((error) => ({ code: 'leak-not-marked', error: error.problem }));
-}
-
-/**
- * Adds the workloads and Secrets that may still have the leaked value to the rotation's state, so that the rotation isn't
- * reported as verified.
- */
-async function addLeakHolders(
-  context: StepContext<SingleDeliveryState>,
-  planning: PlanContext,
-  planned: PlannedRotation,
-): Promise<void> {
-  const delivery = context.state;
-  const current = { ...planned, state: delivery };
-  const kv = kvStateOf(current);
-  const write = kv && { path: kv.path, keys: kv.properties.map(({ name }) => name) };
-  const found = [
-    ...(await findUnrestartedWorkloads(planning, delivery, write)),
-    ...unaccountedSecrets(delivery),
-  ];
-  if (found.length > 0)
-    context.update({ others: [...uniqueHolders([...(delivery.others ?? []), ...found])] });
-  // The rotation has already recorded its verification, which would take the leak off the to-do list.
-  const version = writtenVersion(current);
-  const needsRestart = found.some(({ reason }) => reason?.code === 'appeared-during-rotation');
-  if (needsRestart && kv !== undefined && version !== undefined)
-    await updateHistory(context, kv.path, (metadata) => ({
-      ...retractedVersionPatch(metadata, version),
-      ...retractedKeysPatch(metadata, version),
-    }));
 }

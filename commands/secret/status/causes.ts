@@ -1,8 +1,8 @@
 /** Gives `secret status` the to-do items that say why a secret doesn't sync, or why its app has an unready pod. */
 
-import { readersUsedBy } from '../../../src/changes/checks/restarts.ts';
 import { consumersOfReaders } from '../../../src/changes/delivery/observe-pods.ts';
 import { formatWorkload } from '../../../src/changes/delivery/state.ts';
+import { readersUsedBy } from '../../../src/changes/holders/used-secrets.ts';
 import { isGuessedGap } from '../../../src/changes/references/stuck.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';

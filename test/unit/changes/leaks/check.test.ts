@@ -1,0 +1,144 @@
+/** What keeps a replaced leak open, whichever command delivers its replacement. Pods' start times are in scenarios/bot/leak-closing. */
+
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { recordVerifiedVersion } from '../../../../src/changes/write/record-version.ts';
+import { systemClock } from '../../../../src/core/clock.ts';
+import { exitCodeOf, reportAnswer } from '../../../../src/interfaces/terminal/result.ts';
+import { externalSecret, fluxUser, workload } from '../../../support/fake-cluster.ts';
+import { enterValue } from '../../../support/fake-logins.ts';
+import { fault } from '../../../support/fake-vault.ts';
+import { canary, openHarness, syncPerson } from '../../../support/harness.ts';
+import { wordsOf } from '../../../support/read-card.ts';
+
+const path = 'media/shop';
+
+function openShop(keys: readonly string[], workloads = [workload(path)]) {
+  const harness = openHarness({ page: true });
+  onTestFinished(() => harness.operations.close());
+  const locations = keys.filter((key) => !key.endsWith('URL')).map((key) => `${key}=vault-only`);
+  const values = Object.fromEntries(keys.map((key) => [key, canary]));
+  harness.vault.put(path, values, { 'chatelaine-locations': locations.join() }, 1);
+  harness.cluster.add(
+    externalSecret(
+      path,
+      keys.map((key) => `${path}#${key}`),
+    ),
+  );
+  for (const each of workloads) harness.cluster.run(each);
+  async function report(line: string) {
+    const parsed = harness.read(line);
+    const answer = reportAnswer(parsed.command, await harness.run(parsed));
+    return { ...answer, code: exitCodeOf(answer) };
+  }
+  async function leaks() {
+    const { todo } = (await report('secret todo')).result;
+    return todo.filter((each) => each.path === path && each.kind === 'leaked');
+  }
+  const steps = async () => (await leaks()).map(({ key, next }) => `${key} ${next}`);
+  const isReadable = () => harness.vault.store.read(path, 1).deleted !== true;
+  return { harness, report, leaks, steps, isReadable };
+}
+
+describe('a connection string that may contain a password', () => {
+  const keys = ['REDIS_PASSWORD', 'REDIS_URL'];
+  const setUrl = (harness) => enterValue(harness, 'new', undefined, { path, key: 'REDIS_URL' });
+
+  test.each([
+    ['written', setUrl],
+    ['marked as independent', (harness) => harness.ask(`secret policy ${path} REDIS_URL --independent`)],
+  ])('keeps its leak open until it is %s', async (_how, settle) => {
+    const { harness, report, leaks, isReadable } = openShop(keys);
+    await harness.ask(`secret leaked ${path} REDIS_PASSWORD --confirm`);
+    expect((await report(`secret sync ${path}`)).code).toBe(3);
+    expect(await leaks()).toMatchObject([{ next: 'set', waitsFor: 'copy', copyKey: 'REDIS_URL' }]);
+    const { actions } = await harness.ask(`secret todo ${path}`);
+    expect(actions.map(({ command }) => command.line)).toEqual([`secret set ${path} REDIS_URL`]);
+    expect(isReadable()).toBe(true);
+    await settle(harness);
+    expect(await leaks()).not.toMatchObject([{ next: 'set' }]);
+    expect((await harness.ask(`secret sync ${path}`)).state).toBe('success');
+    expect(await leaks()).toEqual([]);
+  });
+
+  test('without a leak, makes a sync and the status neutral, and leaves their exit code and upToDate', async () => {
+    const { harness, report } = openShop(keys);
+    await harness.ask(`secret rotate ${path} REDIS_PASSWORD`);
+    for (const command of ['sync', 'status']) {
+      const answer = await report(`secret ${command} ${path}`);
+      expect(answer).toMatchObject({ state: 'info', code: 0, result: { upToDate: true } });
+      expect(wordsOf(answer)).toContain('REDIS_URL may contain an old value');
+    }
+    await setUrl(harness);
+    expect((await harness.ask(`secret status ${path}`)).state).toBe('success');
+  });
+
+  test('is no doubt after someone else’s write, which may have changed it', async () => {
+    const { harness } = openShop(keys);
+    await harness.ask(`secret rotate ${path} REDIS_PASSWORD`);
+    harness.vault.store.write(path, { cas: 2, data: { REDIS_PASSWORD: canary, REDIS_URL: canary } });
+    expect(wordsOf(await harness.ask(`secret status ${path}`))).not.toContain('may contain');
+  });
+});
+
+describe('a leak whose users the bot can’t see', () => {
+  const confirm = `secret mark-revoked ${path} TOKEN --unused`;
+
+  test.each([
+    ['no workload', []],
+    ['a Flux object', [workload(path), fluxUser('Kustomization', path)]],
+  ])('with %s, outlasts a sync and a rotation, until a person confirms it', async (_what, workloads) => {
+    const { harness, steps, isReadable } = openShop(['TOKEN'], workloads);
+    await harness.ask(`secret leaked ${path} --confirm`);
+    for (const line of [`secret sync ${path}`, `secret rotate ${path} TOKEN`]) {
+      expect((await harness.ask(line)).state).toBe('warning');
+      expect(await steps()).toEqual(['TOKEN confirm']);
+    }
+    expect((await harness.ask(confirm, syncPerson)).state).toBe('failure');
+    expect((await harness.ask(confirm)).state).toBe('success');
+    expect([await steps(), isReadable()]).toEqual([[], true]);
+  });
+
+  test('only holds back its own key, and isn’t closed by another key’s rotation', async () => {
+    const user = workload(path, { references: [{ use: 'env', keys: ['SESSION'] }] });
+    const { harness, steps } = openShop(['SESSION', 'TOKEN'], [user]);
+    await harness.ask(`secret leaked ${path} --confirm`);
+    expect(await steps()).toEqual(['TOKEN confirm']);
+    expect((await harness.ask(`secret rotate ${path} SESSION`)).state).toBe('success');
+    expect(await steps()).toEqual(['TOKEN confirm']);
+  });
+
+  test('can’t be confirmed before it is replaced, or while its Secret lacks the replacement', async () => {
+    const { harness, steps } = openShop(['TOKEN'], []);
+    expect((await harness.ask(confirm)).state).toBe('failure');
+    vi.spyOn(harness.cluster, 'forceSync').mockRejectedValue(fault('kubernetes-denied', 'it is denied'));
+    await harness.ask(`secret leaked ${path} --confirm`);
+    expect((await harness.ask(confirm)).state).toBe('failure');
+    expect(await steps()).toEqual(['TOKEN sync']);
+  });
+});
+
+test('a search that fails keeps the leak open, and the next sync repeats it', async () => {
+  const { harness, steps, isReadable } = openShop(['TOKEN']);
+  const search = harness.cluster.otherHolders.bind(harness.cluster);
+  const spy = vi
+    .spyOn(harness.cluster, 'otherHolders')
+    .mockImplementation((locations, call) =>
+      locations.secrets.some(({ includesEndingPods }) => includesEndingPods)
+        ? Promise.reject(fault('kubernetes-unreachable', 'the API server is down'))
+        : search(locations, call),
+    );
+  expect(wordsOf(await harness.ask(`secret leaked ${path} --confirm`))).toContain('the API server is down');
+  expect([await steps(), isReadable()]).toEqual([['TOKEN sync'], true]);
+  spy.mockRestore();
+  await harness.ask(`secret sync ${path}`);
+  expect([await steps(), isReadable()]).toEqual([[], false]);
+});
+
+test.each([[undefined], [['TOKEN']]])('a record without a check closes no leak (keys: %j)', async (keys) => {
+  const { harness, steps } = openShop(['TOKEN'], []);
+  await harness.ask(`secret leaked ${path} --confirm`);
+  const call = { signal: new AbortController().signal, requestId: 'test' };
+  const context = { vault: harness.vault, clock: systemClock, call, within: () => call };
+  expect(await recordVerifiedVersion(context, path, 2, { keys })).toBeUndefined();
+  expect(await steps()).toEqual(['TOKEN confirm']);
+});

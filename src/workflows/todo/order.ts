@@ -18,7 +18,7 @@ export interface SortKey {
 
 type Item = LocatedFinding & { readonly kind: WorkKind };
 
-type Sortable = Pick<Item, 'kind' | 'next' | 'date' | 'obstacle' | 'doubt' | 'isExternal'> & {
+type Sortable = Pick<Item, 'kind' | 'next' | 'date' | 'obstacle' | 'doubt' | 'isExternal' | 'isReplaced'> & {
   readonly sortKey?: SortKey;
 };
 

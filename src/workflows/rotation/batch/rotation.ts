@@ -53,6 +53,7 @@ async function findOpenItem(context: Context, { item }: RunningRotation): Promis
     const [leak] = item.properties
       .flatMap((key) => keyStateOf(setupOf(context, item.path), metadata, key).leaks)
       .toSorted(byUrgency);
+    if (leak?.hold?.waitsFor === 'confirmation') return { kind: 'leaked', next: 'confirm', isReplaced: true };
     return leak
       ? { kind: 'leaked', next: leak.next, doubt: leak.doubt }
       : { kind: 'leaked-versions', next: 'delete' };

@@ -32,9 +32,10 @@ export const maxScheduledPaths = 300;
 const OpenItem = z
   .strictObject({
     kind: z.enum(['leaked', 'leaked-versions']),
-    next: z.enum(['revoke', 'set', 'rotate', 'sync', 'inspect', 'delete']),
+    next: z.enum(['revoke', 'set', 'rotate', 'sync', 'inspect', 'delete', 'confirm']),
     doubt: z.enum(['still-accepted', 'untested', 'untestable', 'replacement-refused']).optional(),
     isExternal: z.literal(true).optional(),
+    isReplaced: z.literal(true).optional(),
   })
   .optional()
   .catch(undefined);

@@ -149,6 +149,9 @@ describe('a generated value that no pod has run with', () => {
   test('keeps the leaked version if no workload uses its Secret', async () => {
     const { harness, leak, isReadable } = open({ cookie: 'vault-only' }, null);
     await leak();
+    await harness.ask(`secret sync ${path} --delete-leaked`);
+    expect(isReadable(7)).toBe(true);
+    await harness.ask(`secret mark-revoked ${path} cookie --unused`);
     await harness.ask(`secret sync ${path}`);
     expect(isReadable(7)).toBe(true);
     await harness.ask(`secret sync ${path} --delete-leaked`);
@@ -177,8 +180,12 @@ describe('a generated value that no pod has run with', () => {
 
   test('isn’t proven by the pods of another key, whose own value is', async () => {
     const references = [{ use: 'env', keys: ['cookie'] }];
-    const { leak, isReadable } = open({ cookie: 'vault-only', spare: 'vault-only' }, { references });
-    expect(wordsOf(await leak())).toContain('Nothing has tested the current “spare”,');
+    const { harness, leak, isReadable } = open({ cookie: 'vault-only', spare: 'vault-only' }, { references });
+    await leak();
+    await harness.ask(`secret mark-revoked ${path} spare --unused`);
+    expect(wordsOf(await harness.ask(`secret sync ${path}`))).toContain(
+      'Nothing has tested the current “spare”,',
+    );
     expect(isReadable(7)).toBe(true);
   });
 

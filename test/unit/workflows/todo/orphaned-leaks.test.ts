@@ -7,7 +7,7 @@ import { alphabets, recipeKey } from '../../../../src/keys/values/generate.ts';
 import { updateLeakedPaths } from '../../../../src/workflows/todo/orphaned-leaks.ts';
 import { readAllWork } from '../../../../src/workflows/todo/read.ts';
 import { leaveReceipt } from '../../../support/by-hand.ts';
-import { externalSecret } from '../../../support/fake-cluster.ts';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { enterValue } from '../../../support/fake-logins.ts';
 import { openGitHarness } from '../../../support/git-harness.ts';
 import {
@@ -263,6 +263,7 @@ test.each([
 ])('setting %s only closes its leak if that replaces a value', async (_case, page, kept, expected) => {
   const [harness, path] = [openHarness({ page }), 'home/sonarr'];
   harness.vault.put(path, { token: canary }, { 'chatelaine-locations': 'token=external' });
+  harness.cluster.run(workload(path));
   await onlyReport(harness, path);
   await harness.ask(`secret mark-revoked ${path} token`);
   harness.vault.overwrite(path, { url: 'https://example.org', ...kept });

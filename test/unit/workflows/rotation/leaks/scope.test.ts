@@ -139,11 +139,8 @@ describe('keeps the old version, and is not green,', () => {
   });
 
   test.each([
-    [
-      'shop',
-      'still readable. Secret shop/copy may still use values from that version. Reflector may copy it',
-    ],
-    ['gateway', 'still readable. The old value may still be in use in a namespace that you can’t access.'],
+    ['shop', 'Secret shop/copy: Reflector may copy it'],
+    ['gateway', 'also used by 1 resource in a namespace that you don’t have access to'],
   ])('if a copy of the Secret appears in %s during the rotation', async (namespace, expected) => {
     const harness = withShop();
     harness.vault.store.onChange(({ what }) => {
@@ -157,6 +154,7 @@ describe('keeps the old version, and is not green,', () => {
     const card = await harness.ask('secret leaked shop --confirm', shopPerson);
     expect(card.state).toBe('failure');
     expect(wordsOf(card)).toContain(expected);
+    expect(wordsOf(await harness.ask('secret todo --kind leaked'))).toContain('token in shop/web has leaked');
     expect(shownText(card) + reportOf(harness)).not.toContain('gateway');
     expect(isReadable(harness)).toBe(true);
   });

@@ -39,10 +39,7 @@ const byReason = {
     'src/workflows/rotation/issuer/plan.ts',
     'src/workflows/rotation/leaks/record.ts',
   ],
-  keepAnEncryptionKeyFromBeingLost: [
-    'src/features/unread-paths/advice.ts',
-    'src/keys/selection/removed.ts',
-  ],
+  keepAnEncryptionKeyFromBeingLost: ['src/features/unread-paths/advice.ts', 'src/keys/selection/removed.ts'],
   judgeAValueThatIsEnteredOrWritten: [
     'src/changes/holders/first-start.ts',
     'src/changes/holders/hashes.ts',

@@ -37,8 +37,8 @@ test('a rotation with two ExternalSecrets and one Deployment makes only the expe
   expect(others).toEqual({
     'POST leases': 2,
     'DELETE leases': 1,
-    // One of them rules out a repeated request, and one makes sure that the bot's version is still the newest.
-    'GET metadata': 4,
+    // One rules out a repeated request, one makes sure that the bot's version is still the newest, and one looks for leaks.
+    'GET metadata': 5,
     'GET subkeys': 1,
     // The mount's limit on versions, which isn't cached.
     'GET config': 1,

@@ -8,7 +8,7 @@ const rows: Readonly<Record<WorkKind, readonly Row[]>> = {
   leaked: [
     [
       'A key was reported as leaked.',
-      'Its replacement is delivered, and its login check, if any, refuses the leaked value. Without a check, an `external` or unknown location also needs `/secret mark-revoked`.',
+      'Its replacement is [delivered to every holder](leaks.md#when-a-leak-closes), and its login check, if any, refuses the leaked value. Without a check, an `external` or unknown location also needs `/secret mark-revoked`.',
     ],
     ['No ExternalSecret reads a leaked path any more.', 'You run `/secret mark-revoked`.'],
     [

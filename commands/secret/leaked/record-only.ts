@@ -6,12 +6,10 @@ import { noteSteps, type PlanStep } from '../../../src/core/plan.ts';
 import { listKeys } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { describeBatchScope, formatBullet } from '../../../src/workflows/rotation/batch/cards.ts';
-import { type BatchPlan, isRoleItem, type ManualCause } from '../../../src/workflows/rotation/batch/state.ts';
+import { type BatchPlan, isRoleItem } from '../../../src/workflows/rotation/batch/state.ts';
 import { recordLeak, unrecordedPaths } from '../../../src/workflows/rotation/leaks/record.ts';
 import { manualTasks, revocationOf } from './preview.ts';
 import { findSources, noteSource } from './sources.ts';
-
-const unrecordable: readonly ManualCause[] = ['dynamic-role', 'in-vault', 'unsupported-path'];
 
 /** A dry run shows what the bot would do. */
 export function onlyRecords({ ownCluster, call }: CommandContext): boolean {
@@ -36,8 +34,8 @@ export async function recordOnly(context: CommandContext, plan: BatchPlan): Prom
   const { unlisted, others } = await recordLeak(context, { ...plan, leakedRoles: [], leakedObjects: [] });
   const gaps = [
     ...(unlisted ? [`Couldn’t record ${unlisted.target}: ${unlisted.error}.`] : []),
-    ...[...leakedRoles, ...leakedObjects].map(
-      ({ target }) => `Only the bot can record all of the leak in ${target}.`,
+    ...[...new Set([...leakedRoles, ...leakedObjects].map(({ target }) => target))].map(
+      (target) => `Only the bot can record all of the leak in ${target}.`,
     ),
   ];
   const rotations = state.rotations
@@ -51,8 +49,7 @@ export async function recordOnly(context: CommandContext, plan: BatchPlan): Prom
   const { refused = [], accepted = [] } = Object.groupBy(manual, ({ cause }) =>
     cause === 'refused' ? cause : 'accepted',
   );
-  const hasOthers = others !== undefined || manual.some(({ cause }) => unrecordable.includes(cause));
-  const isRecorded = steps.length > 0 && gaps.length === 0 && !hasOthers;
+  const isRecorded = steps.length > 0 && gaps.length === 0 && others === undefined;
   return {
     card: {
       state: 'failure',

@@ -66,7 +66,7 @@ export async function findUnconfirmedLeaks(
   const roles = await findOrphanedRoles(context.fleet, inScope, context.call);
   return inScope
     .filter((leak) => leak.kind !== 'static-role' || roles.includes(leak))
-    .filter(({ role }) => isAmong(keys, role))
+    .filter(({ role, keys: reported = [] }) => [role, ...reported].some((name) => isAmong(keys, name)))
     .filter(({ target }) =>
       mountViews(context.fleet).some(({ permissions }) =>
         permissions.allows(context.actor, 'rotate', { namespace: namespaceOf(target) }),
@@ -167,7 +167,11 @@ async function findInPath(
   const isUnclear = report.keys.some((key) => hasNamesake(secretSync.readersOf(path), path, key));
   return [
     {
-      what: nameKeyIn(target, listKeys(report.keys), isUnclear ? path : undefined),
+      what: nameKeyIn(
+        target,
+        report.keys.length === 0 ? 'every key' : listKeys(report.keys),
+        isUnclear ? path : undefined,
+      ),
       reportedAt: report.at,
       touched,
       step: {

@@ -215,7 +215,7 @@ async function readRemoval(
   used: { readonly path: VaultPath; readonly metadata: SecretMetadata },
 ): Promise<Pick<PathStatus, 'lost' | 'removed' | 'needsOldValue'>> {
   const all = await findRemovedKeys(context, used, [target]);
-  const lines = await removedKeyLines(context, all, used.metadata.currentVersion);
+  const lines = await removedKeyLines(context, all, used.metadata);
   const keys = all.map(({ key }) => key);
   return all.some(({ protectsData }) => protectsData)
     ? { lost: { isCertain: true, lines } }

@@ -8,9 +8,11 @@ import type { SecretSync } from '../../core/ports/secret-sync.ts';
 import { type SecretMetadata, undeleteCommand } from '../../core/ports/vault.ts';
 import { describeRequestNote } from '../../core/request-notes.ts';
 import { listKeys, plural } from '../../core/text.ts';
+import type { RecordStore } from '../../engine/records/records.ts';
 import type { LineContext } from '../entry/command.ts';
 import { copyBackCommand, copyFromVersionCommand } from './copy-back.ts';
 import { isReadable, type Loss, lossOf } from './find.ts';
+import { findLeakAmongKeys, findLeakAmongLost, type LostLeak } from './leaked.ts';
 import type { RemovedKey } from './removed-keys.ts';
 
 /** `isHidden` is set if the reader of the message may not see the ExternalSecret. */
@@ -34,9 +36,35 @@ export function describeSkipped({ reader, path }: Loss): string {
   return `Its deletion policy lets it sync without ${path}. If that path existed at the last sync, the Secret ${reader.namespace}/${reader.targetSecret} may have its values, so copy them into Vault before the next one.`;
 }
 
+type RecoveryContext = LineContext & {
+  readonly secretSync: Pick<SecretSync, 'readersOf'>;
+  readonly view: Focus;
+  readonly records: RecordStore;
+};
+
 export async function recoveryLines(
   loss: Loss,
-  context: LineContext & { readonly secretSync: Pick<SecretSync, 'readersOf'>; readonly view: Focus },
+  context: RecoveryContext,
+  metadata: SecretMetadata | undefined,
+): Promise<readonly Text[]> {
+  const warning = leakWarnings(await findLeakAmongLost(context, loss, metadata));
+  return [...warning, ...(await waysBack(loss, context, metadata))];
+}
+
+function leakWarnings(leak: LostLeak | undefined): readonly string[] {
+  if (leak === undefined) return [];
+  const what =
+    leak.keys.length === 0
+      ? 'these values were'
+      : `${listKeys(leak.keys)} ${plural(leak.keys.length, 'was', 'were')}`;
+  return [
+    `Warning: ${what} reported as leaked. If you bring a leaked value back, you still have to replace it.`,
+  ];
+}
+
+async function waysBack(
+  loss: Loss,
+  context: RecoveryContext,
   metadata: SecretMetadata | undefined,
 ): Promise<readonly Text[]> {
   const { vault, secretSync } = context;
@@ -77,16 +105,27 @@ export function nameRemovedKey({ path, key, version, protectsData }: RemovedKey,
 export async function removedKeyLines(
   context: LineContext,
   all: readonly RemovedKey[],
-  currentVersion: number,
+  metadata: SecretMetadata,
 ): Promise<readonly Text[]> {
   const first = all.find(({ protectsData }) => protectsData) ?? all[0];
   if (first === undefined) return [];
-  const command = await copyFromVersionCommand(context, first, currentVersion, exemptPermit('repair'));
+  const command = await copyFromVersionCommand(
+    context,
+    first,
+    metadata.currentVersion,
+    exemptPermit('repair'),
+  );
   const source = first.version === undefined ? 'a pod that is still running' : `v${first.version}`;
   return [
     describeRequestNote(
       'removed-key',
       all.map((each) => nameRemovedKey(each, context.vault.mount)),
+    ),
+    ...leakWarnings(
+      findLeakAmongKeys(
+        metadata,
+        all.map(({ key }) => key),
+      ),
     ),
     command === undefined
       ? `Copy ${first.key} back from ${source} by hand.`

@@ -114,6 +114,11 @@ export function readLocations(
   );
 }
 
+/** May include keys that have since been removed. */
+export function keysWithLocation({ custom }: StoredEntries): readonly KeyName[] {
+  return [...decodeLocations(custom).keys()].flatMap((name) => KeyName.safeParse(name).data ?? []);
+}
+
 interface LocationEntry {
   /** Absent if the entry is too damaged to tell which keys it is about. */
   readonly name: string | undefined;

@@ -11,7 +11,7 @@ import { type RejectedRecord, rejectedError } from '../../engine/records/rejecte
 import { isFromTerminal } from '../../engine/records/signature.ts';
 
 const StoredLeak = z.strictObject({
-  /** Release 0.4.0 can't read a `kv-path`, and says that its to-do list may be incomplete. */
+  /** Release 0.4.0 can't read a `kv-path`, nor 0.9.0 the kinds after it. Both say that their to-do list may be incomplete. */
   kind: z.enum([
     'static-role',
     'dynamic-role',
@@ -20,16 +20,22 @@ const StoredLeak = z.strictObject({
     'manifest',
     'other-store',
     'kv-path',
+    'lost-values',
+    'find-query',
+    'unsupported-path',
+    'unsupported-keys',
+    'password-hash',
   ]),
   /** The Certificate, Secret or ExternalSecret, such as `media/web`. It names its cluster if there are several. */
   target: z.string().max(400),
-  /** The name of a dynamic role, or the credentials path of a static role. */
+  /** The part of the target: a dynamic role, a static role's credentials path, a KV path or a hash's key. */
   role: z.string().max(400).optional(),
   /** The Vault of a static role or a KV path. Absent for the main Vault. */
   vault: z.string().max(63).optional(),
-  /** These three are only set for a KV path. `keys` are those whose leaks were open when it was last read. */
+  /** These two are only set for a `kv-path`. */
   mount: VaultMount.optional(),
   path: VaultPath.optional(),
+  /** Its keys whose leaks were open when it was last read. For any other kind, those that the report named. */
   keys: z.array(KeyName).optional(),
   /** The keys whose leaked value was then still the newest one, revoked or not. Release 0.5.0 drops this. */
   unreplaced: z.array(KeyName).optional(),

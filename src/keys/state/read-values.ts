@@ -48,6 +48,7 @@ function valueWithRecord(
   const found = findValue(evidence, firstVersionOf, record.last);
   const value = {
     ...record,
+    leaked: record.leaked ?? findInheritedReport(metadata, record, records),
     replacedIn: findLastReplacement(metadata, record),
     // A record also spans the versions that only may hold the value, and a test of those would prove nothing.
     readable: findReadable(metadata, (version) =>
@@ -67,6 +68,16 @@ function valueWithRecord(
   return found === undefined || !needsNoFollowUp(value)
     ? value
     : { ...value, leaked: valueWithoutRecord(metadata, known, found, records).leaked, hasRecord: false };
+}
+
+/** A replaced value works until it is revoked, so the report of a later one makes its revocation urgent. */
+function findInheritedReport(
+  metadata: Dated,
+  record: ValueRecord,
+  records: readonly ValueRecord[],
+): string | undefined {
+  if (!awaitsRevocation(metadata, record)) return undefined;
+  return records.find((each) => each.leaked && coversInReport(metadata, each, record.last))?.leaked;
 }
 
 /** Until a leak's work is done, pods may have its value from a version to which someone else restored it. */

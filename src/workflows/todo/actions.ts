@@ -104,6 +104,15 @@ const setCopy: NextStep = {
     nextSteps.set.action(item, workSubject({ ...item, idKey: undefined, key: item.dueKeys?.[0] })),
 };
 
+/** Now that Vault lists the keys, the report can go on where it stopped. */
+const continueReport: NextStep = {
+  permission: 'rotate',
+  action: ({ target, path = target, date }, name) => ({
+    label: `Replace the leaked values of ${name ?? target}`,
+    command: botCommand('secret leaked', { scopes: [path], before: date }),
+  }),
+};
+
 const provideMissing = stepOnSecret('rotate', 'Provide the values of', 'secret new');
 
 const recoverLost = stepOnSecret('read', 'Show how to recover', 'secret status');
@@ -152,6 +161,7 @@ function nextStepOf(item: WorkItem): NextStep {
 function stepWithoutObstacle(item: WorkItem): NextStep {
   if (item.hold?.waitsFor === 'copy') return setCopy;
   if (item.wayBack && wayBackActions(item.target, item.wayBack).length === 0) return nextSteps.inspect;
+  if (item.isUnlisted && item.next === 'rotate') return continueReport;
   if (item.kind === 'leaked' && item.next === 'confirm' && item.key !== undefined) return confirmUnused;
   return item.missingKeys === undefined ? stepForKind(item) : provideMissing;
 }

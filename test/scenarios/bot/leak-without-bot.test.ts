@@ -81,6 +81,28 @@ test('the login that recorded a leak can withdraw it, and an earlier report stay
   expect(after).toMatch(/claim-token.*has leaked/);
 });
 
+test('the leak of a deleted version is recorded, and stays listed after an undelete', async () => {
+  const { world, run, change } = await open();
+  const mark = (how: string) =>
+    fetch(`${world.vault.url}/v1/kv/${how}/${app}`, {
+      method: 'POST',
+      headers: { 'x-vault-token': world.vault.rootToken },
+      body: JSON.stringify({ versions: [7] }),
+    });
+  await mark('delete');
+  expect((await change(`secret leaked ${app}`)).text).toContain('Recorded the leak');
+  expect((await run(`secret status ${app}`)).text).toMatch(/reported as leaked.*kv undelete/s);
+  await mark('undelete');
+  expect((await run(`secret todo ${app}`)).text).toMatch(/api-key.*has leaked/);
+});
+
+test('the leak of a deleted path isn’t called recorded', async () => {
+  const { world, change } = await open();
+  const headers = { 'x-vault-token': world.vault.rootToken };
+  await fetch(`${world.vault.url}/v1/kv/metadata/${app}`, { method: 'DELETE', headers });
+  expect((await change(`secret leaked ${app}`)).text).toMatch(/isn’t fully recorded.*Only the bot/s);
+});
+
 test('after a vendor’s key is revoked, its set has --no-rollback', async () => {
   const { change } = await open();
   await change('secret leaked media/plex claim-token');

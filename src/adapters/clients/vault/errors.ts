@@ -222,7 +222,7 @@ export function deletedError(
     problem: `the latest version of ${where} (v${version}) was ${destroyed ? 'destroyed' : 'deleted'}`,
     next: destroyed
       ? 'A destroyed version can’t be restored. Ask someone with write access to the path to write a new version. If a Secret still has the values, its status shows how to copy them back first.'
-      : `Ask a Vault admin to write a new version, or to restore the deleted one with ${storedCommand(undeleteCommand(where, version))}.`,
+      : `Ask a Vault admin to write a new version, or to restore the deleted one with ${storedCommand(undeleteCommand(where, version))}. Don’t restore it if it was deleted because of a leak.`,
     status: 404,
   });
 }

@@ -17,6 +17,7 @@ import {
   valueRecordsPatch,
   withCurrentFacts,
 } from './records.ts';
+import { readUnlistedLeak, withdrawnUnlistedLeakPatch } from './unlisted-leak.ts';
 
 /**
  * Marks the current values of these keys, and all existing versions. `at` identifies the report. `only` is set if the
@@ -40,6 +41,7 @@ export function leakReportPatch(
 
 export interface LeakReport {
   readonly at: string;
+  /** Empty if no key of the version is known. */
   readonly keys: readonly KeyName[];
 }
 
@@ -56,13 +58,14 @@ const decodeReportedKeys = decodedOnce((custom, currentVersion: number): readonl
 /** With `only`, the latest report of those keys. */
 export function latestLeakReport(metadata: Versioned, only?: readonly KeyName[]): LeakReport | undefined {
   const records = readValueRecords(metadata).filter(({ key }) => only?.includes(key) ?? true);
-  const at = records
-    .flatMap(({ leaked }) => leaked ?? [])
+  const unlisted = only === undefined ? readUnlistedLeak(metadata)?.at : undefined;
+  const at = [...records.map(({ leaked }) => leaked), unlisted]
+    .filter((each) => each !== undefined)
     .toSorted()
     .at(-1);
   if (at === undefined) return undefined;
   const keys = [...new Set(withdrawable(metadata, records, at).map(({ key }) => key))];
-  return keys.length === 0 ? undefined : { at, keys };
+  return keys.length === 0 && at !== unlisted ? undefined : { at, keys };
 }
 
 /** Withdraws the report made at `at`, if it is the latest one. Earlier reports stay in effect, and so do other keys'. */
@@ -85,6 +88,7 @@ export function withdrawnLeakPatch(
   const isMarkNeeded = records.some((each) => !isNamed(each) && (each.leaked ?? '') >= at);
   return {
     ...valueRecordsPatch(metadata, rest),
+    ...(only === undefined && withdrawnUnlistedLeakPatch(metadata, at)),
     ...(isMarkNeeded
       ? clearedKeysPatch(metadata, cleared)
       : withdrawnMarkPatch(metadata, olderValuesUpTo, cleared)),

@@ -1,5 +1,7 @@
 /** Explains what a person must do about the values that a batch can't rotate. */
 
+import { isReadable } from '../../../changes/lost/find.ts';
+import { takesWhole } from '../../../keys/selection/removed.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { capitalise, findShellCommands } from '../../../core/cards/card.ts';
 import { hasVaultCommand } from '../../../core/cards/commands.ts';
@@ -26,7 +28,7 @@ import type { ManualCause, PlannedManualStep } from './state.ts';
 
 type DynamicRoleUse = LeakedObjectName & { readonly role: string };
 
-export function dynamicRolesOf(all: readonly SelectedSecret[]): readonly DynamicRoleUse[] {
+function dynamicRolesOf(all: readonly SelectedSecret[]): readonly DynamicRoleUse[] {
   const uses = all.flatMap(({ secret }) =>
     (secret.dynamicRoles ?? []).map(
       ({ name }): DynamicRoleUse => ({ kind: 'dynamic-role', target: formatObjectName(secret), role: name }),
@@ -39,8 +41,9 @@ export function dynamicRolesOf(all: readonly SelectedSecret[]): readonly Dynamic
  * Dynamic credentials need a manual step, because the old database users stay valid until they expire or are revoked.
  */
 export function stepsForDynamicRoles(all: readonly SelectedSecret[]): readonly PlannedManualStep[] {
-  return dynamicRolesOf(all).map(({ target, role }) => ({
+  return dynamicRolesOf(all).map(({ kind, target, role }) => ({
     cause: 'dynamic-role',
+    object: { kind, target, role },
     what: `The dynamic credentials for ${target} (role ${role})`,
     next: `Get new ones with ${commandExample('secret rotate', { target, properties: [role] })}. The old ones stay valid until they expire or a Vault admin revokes their lease.`,
   }));
@@ -56,6 +59,7 @@ export function stepsForFindQueries(all: readonly SelectedSecret[]): readonly Pl
     .map(({ secret }) => formatObjectName(secret));
   return [...new Set(names)].map((what) => ({
     cause: 'in-vault',
+    object: { kind: 'find-query', target: what },
     what,
     next: `${what} uses \`dataFrom.find\`, so Chatelaine can’t tell which paths it reads. Check those paths in Vault.`,
   }));
@@ -68,6 +72,7 @@ export function stepsForUnsupportedPaths(
 ): readonly PlannedManualStep[] {
   return [...Map.groupBy(unsupportedPathsAmong(all, mount), ({ reader }) => reader)].map(([what, paths]) => ({
     cause: 'unsupported-path',
+    object: { kind: 'unsupported-path', target: what },
     what,
     next: `${unsupportedPathLines(paths).join(' ')} Until then, replace them directly in Vault.`,
   }));
@@ -89,7 +94,8 @@ export function stepsForDroppedKeys(
     // An ExternalSecret that has never synced is waiting for a first value, so it has no leaked one.
     if (reader.refreshTime === undefined) return [];
     const name = formatObjectName(reader);
-    return [...new Set(keysNamedByReaders([reader], path, existing))]
+    const extracted = takesWhole(reader, path) ? (only ?? []) : [];
+    return [...new Set([...keysNamedByReaders([reader], path, existing), ...extracted])]
       .filter((key) => !hasKey(tree, key) && (only?.includes(key) ?? true))
       .map(
         (key): PlannedManualStep => ({
@@ -100,8 +106,12 @@ export function stepsForDroppedKeys(
       );
   });
   if (inUse.length > 0 || tree.size > 0 || metadata.currentVersion === 0) return inUse;
+  if (!isReadable(metadata)) {
+    const next = `The newest version of ${where} is deleted, but the Secret may still have its leaked values. Enter new ones with ${commandExample('secret set', { target })}.`;
+    return [{ cause: 'missing', what: target, next }];
+  }
   const next = `Chatelaine can’t rotate any of the keys in ${where}. Replace the values and delete the old versions directly in Vault.`;
-  return [{ cause: 'in-vault', what: target, next }];
+  return [{ cause: 'in-vault', what: target, next, object: { kind: 'lost-values', target, role: path } }];
 }
 
 /** A hash that is marked as not secret can't be reported, but its app still accepts the leaked password. */
@@ -114,6 +124,7 @@ export function stepsForMarkedHashes(
     .filter((key) => !leaked.includes(key) && leaked.some((password) => isHashOf(key, password)))
     .map((key) => ({
       cause: 'password-hash',
+      object: { kind: 'password-hash', target, role: key },
       what: `${quoteIfWord(key)} in ${target}`,
       next: `The leaked password may work until you enter a new one’s hash: ${commandExample('secret set', { target, properties: [key] })}.`,
     }));
@@ -129,7 +140,7 @@ export function stepsForMissingPath(
 ): readonly PlannedManualStep[] {
   if (secretSync.readersOf(path).every(({ refreshTime }) => refreshTime === undefined)) return [];
   const next = `${vault.mount}/${path} no longer exists in Vault, but the Secret may still have its old values. Enter new ones with ${commandExample('secret set', { target })}.`;
-  return [{ cause: 'missing', what: target, next }];
+  return [{ cause: 'missing', what: target, next, object: { kind: 'lost-values', target, role: path } }];
 }
 
 /** Explains why one secret can't be rotated. Rethrows an error that must stop the whole batch, such as an outage. */

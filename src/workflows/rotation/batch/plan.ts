@@ -4,7 +4,7 @@ import pLimit from 'p-limit';
 import { batchChoicesOf } from '../../../changes/delivery/plan/choices.ts';
 import { type OtherHolder, unverifiableHolder } from '../../../changes/delivery/state.ts';
 import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
-import { KeyName, namespaceOf } from '../../../core/names/names.ts';
+import { KeyName } from '../../../core/names/names.ts';
 import { viewField } from '../../../core/ports/fleet.ts';
 import type { SecretMetadata } from '../../../core/ports/vault.ts';
 import type { Reason } from '../../../core/reasons/reason.ts';
@@ -14,7 +14,6 @@ import type { FreezeScope } from '../../../engine/permissions/freeze-scope.ts';
 import { hasRoomToGrow } from '../../../engine/records/text.ts';
 import { isIssuedElsewhere } from '../../../keys/answer/answer.ts';
 import { secretKeysAmong } from '../../../keys/metadata/locations.ts';
-import type { LeakedObjectName } from '../../../keys/records/leaked-objects.ts';
 import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
 import { changeInVault } from '../../../keys/refusals/refusal-text.ts';
 import { existingKeys } from '../../../keys/selection/existing.ts';
@@ -35,7 +34,6 @@ import {
   waitingItem,
 } from './item.ts';
 import {
-  dynamicRolesOf,
   explainFailure,
   stepForAnswer,
   stepsForDroppedKeys,
@@ -107,7 +105,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     ...batchChoicesOf(request),
     revokeFirst: request.revokeFirst,
     rotations: ordered.flatMap(({ rotation }) => rotation ?? []),
-    left: manual.map(({ cause: _cause, origin: _origin, ...step }) => step),
+    left: manual.map(({ cause: _cause, origin: _origin, object: _object, ...step }) => step),
     ...(others.length > 0 && { others }),
     ...(isLeak && manualPathsField(plans)),
     since: startOf(request, context),
@@ -122,7 +120,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     state,
     parts,
     manual,
-    ...leakedValues(plans, selections, unmanaged),
+    ...leakedValues(plans, manual, unmanaged),
     leakedKeys: request.keys && selections.flatMap(leakedKeysIn),
     unknownFormats: plans.flatMap((each) => each.unknownFormats ?? []),
   };
@@ -142,8 +140,8 @@ function inOrder(plans: readonly ItemPlan[], clusters: readonly (string | undefi
 }
 
 function manualPathsField(plans: readonly ItemPlan[]): { readonly manualPaths?: LeakedPath[] } {
-  const manualPaths = plans.flatMap(({ source, rotation, left }) =>
-    source && !rotation && left.length > 0 ? source : [],
+  const manualPaths = plans.flatMap(({ source, rotation, left, isMissing }) =>
+    source && !rotation && !isMissing && left.length > 0 ? source : [],
   );
   return manualPaths.length === 0 ? {} : { manualPaths };
 }
@@ -151,24 +149,19 @@ function manualPathsField(plans: readonly ItemPlan[]): { readonly manualPaths?: 
 /** `unmanaged` is only set after a leak. */
 function leakedValues(
   plans: readonly ItemPlan[],
-  selections: readonly MountSelection[],
+  manual: readonly PlannedManualStep[],
   unmanaged: UnmanagedValues | undefined,
 ): Pick<BatchPlan, 'leakedRoles' | 'leakedObjects'> {
   if (unmanaged === undefined) return { leakedRoles: [], leakedObjects: [] };
   return {
     leakedRoles: plans.flatMap(({ leakedRole }) => leakedRole ?? []),
-    leakedObjects: [...unmanaged.objects, ...selections.flatMap(leakedDynamicRolesIn)],
+    leakedObjects: [...unmanaged.objects, ...manual.flatMap(({ object }) => object ?? [])],
   };
 }
 
 function leakedRoleOf(context: RequestContext, planned: PlannedRole, plan: ItemPlan): LeakedRole | undefined {
-  const { role, target } = planned;
   const isReplacedAlready = plan.rotation === undefined && plan.left.length === 0;
-  const mayReport = context.permissions.allows(context.actor, 'rotate', {
-    namespace: namespaceOf(target),
-    role,
-  });
-  return mayReport && !isReplacedAlready ? { ...planned, ...viewField(context) } : undefined;
+  return isReplacedAlready ? undefined : { ...planned, ...viewField(context) };
 }
 
 function leakedKeysIn({ context, paths, keys }: MountSelection): NonNullable<BatchPlan['leakedKeys']> {
@@ -178,12 +171,6 @@ function leakedKeysIn({ context, paths, keys }: MountSelection): NonNullable<Bat
     ...viewField(context),
     keys: keys?.get(path) ?? [],
   }));
-}
-
-function leakedDynamicRolesIn({ context, selected }: MountSelection): readonly LeakedObjectName[] {
-  return dynamicRolesOf(selected).filter(({ target }) =>
-    context.permissions.allows(context.actor, 'rotate', { namespace: namespaceOf(target) }),
-  );
 }
 
 interface ScopeContents {
@@ -286,6 +273,8 @@ type PlannedWorkOfItem = Pick<BatchPlan['parts'][number], 'kind' | 'state'>;
 
 interface ItemPlan {
   readonly source?: LeakedPath;
+  /** Set if the path doesn't exist, and so has no metadata in which to record a leak. */
+  readonly isMissing?: true;
   readonly leakedRole?: LeakedRole | undefined;
   readonly rotation?: ItemRotation;
   readonly work?: PlannedWorkOfItem | undefined;
@@ -361,6 +350,7 @@ async function planPath(
       const next = `Chatelaine can’t change a key whose name has unsupported characters, or a nested key whose name contains a dot. ${changeInVault(target).text}`;
       left.push({
         cause: 'in-vault',
+        object: { kind: 'unsupported-keys', target, role: path },
         what: `${count(unsupported.length, 'unsupported key')} in ${target}`,
         next,
       });
@@ -380,7 +370,7 @@ async function planPath(
     return [{ ...first, left: [...first.left, ...left] }, ...rest];
   } catch (error) {
     if (isKnownError(error, 'vault-missing'))
-      return [{ left: stepsForMissingPath(context, { path, target }) }];
+      return [{ left: stepsForMissingPath(context, { path, target }), isMissing: true }];
     return [{ left: [{ cause: 'refused', what: target, next: explainFailure(context, error) }] }];
   }
 }

@@ -119,6 +119,8 @@ export type ManualCause =
 export type PlannedManualStep = ManualStep & {
   readonly cause: ManualCause;
   readonly origin?: ValueOrigin | undefined;
+  /** Keeps the step on the to-do list after a leak, if no key's record in Vault can. */
+  readonly object?: LeakedObjectName;
 };
 
 /**
@@ -231,7 +233,7 @@ export interface BatchPlan {
   readonly manual: readonly PlannedManualStep[];
   /** The static roles that have leaked, whether or not the batch can rotate them. */
   readonly leakedRoles: readonly LeakedRole[];
-  /** The other leaked values that have no KV path. */
+  /** The other leaked values that Vault's metadata can't hold. */
   readonly leakedObjects: readonly LeakedObjectName[];
   /** Each path's leaked keys, if the report names keys. */
   readonly leakedKeys?: readonly (LeakedPath & { readonly keys: readonly KeyName[] })[] | undefined;

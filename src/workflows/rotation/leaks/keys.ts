@@ -23,6 +23,7 @@ import { findLeaves } from '../../../keys/selection/nested.ts';
 import { type MountSelection, selectInMount } from '../batch/mount-selection.ts';
 import { mountsToSearch } from '../batch/mounts.ts';
 import { emptyScopeError, selectSecrets } from '../batch/selection.ts';
+import { findFormerKeys } from './absent-keys.ts';
 import { findUnmanagedValues } from './scope.ts';
 
 export interface LeakScope {
@@ -118,7 +119,13 @@ export async function limitToKeys(
     const listed = await listKeysOf(context, path);
     // A Secret may still have the value of a key that the newest version lacks.
     const read = reads.flatMap(({ property }) => KeyName.safeParse(property).data ?? []);
-    const existing = [...new Set([...(listed ?? []), ...read])];
+    const known = [...(listed ?? []), ...read];
+    const isAbsent =
+      listed && names.some((name) => resolveLeakedKeys(context, path, [name], known).length === 0);
+    const former = isAbsent
+      ? await findFormerKeys(context, path).catch(fallBackOn(['vault-missing', 'vault-denied'], []))
+      : [];
+    const existing = [...new Set([...known, ...former])];
     const has = names.filter((name) => resolveLeakedKeys(context, path, [name], existing).length > 0);
     const isFetched = (name: KeyName): boolean =>
       resolveLeakedKeys(context, path, [name], existing).some((key) =>

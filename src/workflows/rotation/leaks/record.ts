@@ -1,22 +1,25 @@
 /** Puts the leaked values on the to-do list, so that they stay there if the batch doesn't replace them. */
 
 import { type OtherHolder, unverifiableHolder } from '../../../changes/delivery/state.ts';
-import { findRemovedKeys } from '../../../changes/lost/removed-keys.ts';
+import { isReadable } from '../../../changes/lost/find.ts';
 import { attempt, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
-import { isKnownError } from '../../../core/errors.ts';
+import { errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import { closeSurvey } from '../../../core/evidence.ts';
 import { type KeyName, namespaceOf } from '../../../core/names/names.ts';
 import { otherVaultName, type ViewName } from '../../../core/ports/fleet.ts';
 import { credentialsPath, type MetadataPatch, type SecretMetadata } from '../../../core/ports/vault.ts';
+import { listKeys } from '../../../core/text.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import type { Context } from '../../../engine/operation.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
-import { isRotatedSince } from '../../../keys/metadata/dates.ts';
+import { mountViews } from '../../../engine/views.ts';
+import { type Dated, isRotatedSince } from '../../../keys/metadata/dates.ts';
 import { secretKeysAmong } from '../../../keys/metadata/locations.ts';
-import { leakReportPatch } from '../../../keys/metadata/values/leak-reports.ts';
+import { leakReportPatch, reportedKeys } from '../../../keys/metadata/values/leak-reports.ts';
 import { readValueRecords } from '../../../keys/metadata/values/records.ts';
+import { unlistedLeakPatch } from '../../../keys/metadata/values/unlisted-leak.ts';
 import {
   type MountMemory,
   openLeaksIn,
@@ -41,6 +44,7 @@ import {
   type LeakedPath,
   type LeakedRole,
 } from '../batch/state.ts';
+import { absentKeysOfReaders, findFormerKeys } from './absent-keys.ts';
 
 type Outcome = Pick<BatchState, 'unlisted' | 'isRecorded' | 'others'>;
 
@@ -55,15 +59,24 @@ export function hasLeakToRecord({ state, leakedRoles, leakedObjects }: BatchPlan
 /** Safe to repeat. A failure is only returned, because the rotations must go on. */
 export async function recordLeak(context: RecordContext, plan: BatchPlan): Promise<Outcome> {
   const { actor, call, records } = context;
-  const { since, scope } = plan.state;
+  const { since, scope, keys } = plan.state;
   const report = { reportedAt: since, scopes: scope.split(', '), by: actor };
   const objects = new LeakedObjects(records);
   const patiently = outlastingStalls(context);
   const recordRole = async (leaked: LeakedRole): Promise<void> => {
+    const { permissions } = inView(context, leaked.view);
+    permissions.require(actor, 'rotate', { namespace: namespaceOf(leaked.target), role: leaked.role });
     const lastRotation = await readLastRotation(context, leaked);
     // A batch that continues an earlier one must not mark the replacement as leaked.
     if (Date.parse(lastRotation ?? '') > Date.parse(since)) return;
     await patiently(() => objects.add({ ...roleName(context, leaked), lastRotation, ...report }, call));
+  };
+  const recordObject = async (leaked: LeakedObjectName): Promise<void> => {
+    const where = { namespace: namespaceOf(leaked.target) };
+    // An object belongs to no mount, so a grant for any of them counts.
+    const granted = mountViews(context.fleet).find((each) => each.permissions.allows(actor, 'rotate', where));
+    (granted ?? context).permissions.require(actor, 'rotate', where);
+    await patiently(() => objects.add({ ...leaked, keys, ...report }, call));
   };
   const keysByPath = new Map(plan.leakedKeys?.map((each) => [idOfPath(each), each.keys]));
   const reported: { readonly view: ViewName | undefined; readonly update: PathUpdate }[] = [];
@@ -88,10 +101,7 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
       write: (addGap: AddGap) => recordAndTrack(each, addGap),
     })),
     ...plan.leakedRoles.map((each) => ({ target: each.target, write: () => recordRole(each) })),
-    ...plan.leakedObjects.map((each) => ({
-      target: each.target,
-      write: () => patiently(() => objects.add({ ...each, ...report }, call)),
-    })),
+    ...plan.leakedObjects.map((each) => ({ target: each.target, write: () => recordObject(each) })),
   ]);
   for (const same of Map.groupBy(reported, ({ view }) => view?.vault).values())
     await rememberLeaks(
@@ -223,6 +233,7 @@ interface PathReport {
   readonly addGap: AddGap;
 }
 
+/** Throws unless the metadata has the leak afterwards, so that no message calls it recorded otherwise. */
 async function recordPath(
   context: Context,
   { path, target }: LeakedPath,
@@ -232,26 +243,37 @@ async function recordPath(
   const { vault, call, permissions, actor } = context;
   permissions.require(actor, 'rotate', { namespace: namespaceOf(target), path });
   const { names } = findLeaves(await existingKeys(vault, path, call));
-  const removed = only?.every((key) => names.includes(key))
+  const former = only?.every((key) => names.includes(key))
     ? []
-    : await removedKeysInUse(context, { path, target }, addGap);
-  const leaked = [...names, ...removed].filter((name) => only?.includes(name) ?? true);
-  return updateLeaks({ vault, call }, { path, target, open: openLeaksIn(memory, path) }, (metadata) =>
+    : await formerKeysOrGap(context, { path, target }, addGap);
+  const all = new Set([...names, ...absentKeysOfReaders(context, path, names), ...former]);
+  const leaked = [...all].filter((name) => only?.includes(name) ?? true);
+  const open = openLeaksIn(memory, path);
+  const updates = await updateLeaks({ vault, call }, { path, target, open }, (metadata) =>
     leakPatch(metadata, leaked, since, only),
   );
+  for (const { metadata } of updates) if (metadata) assertRecorded(metadata, only ?? leaked, target);
+  return updates;
+}
+
+function assertRecorded(metadata: Dated, names: readonly KeyName[], target: string): void {
+  const keys = secretKeysAmong(metadata, names);
+  if (keys.length === 0 || keys.some((key) => reportedKeys(metadata).includes(key))) return;
+  throw errorBeforeChange({
+    code: 'no-such-property',
+    activity: `recording the leak in ${target}`,
+    problem: `the leaked value of ${listKeys(keys)} is no longer in the newest version`,
+    next: 'Revoke it where it was issued.',
+  });
 }
 
 /** A failure mustn't keep the other keys off the list. */
-async function removedKeysInUse(
+async function formerKeysOrGap(
   context: Context,
   { path, target }: LeakedPath,
   addGap: AddGap,
 ): Promise<readonly KeyName[]> {
-  const { vault, call, secretSync } = context;
-  return attempt(call, async () => {
-    const used = { path, metadata: await vault.metadata(path, call) };
-    return (await findRemovedKeys(context, used, secretSync.readersOf(path))).map(({ key }) => key);
-  }).recover((error) => {
+  return attempt(context.call, () => findFormerKeys(context, path)).recover((error) => {
     const reason = { code: 'sources-unchecked', error: error.problem } as const;
     if (error.code !== 'vault-missing')
       addGap(unverifiableHolder({ kind: '', name: `Keys that were removed from ${target}`, reason }));
@@ -272,5 +294,8 @@ function leakPatch(
   const keys = secretKeysAmong(metadata, names)
     .filter((key) => !recorded.some((each) => each.key === key))
     .filter((key) => !(isWrittenSince(metadata, since) && isRotatedSince(metadata, key, since)));
-  return keys.length === 0 ? {} : leakReportPatch(metadata, keys, since, only && keys);
+  const unlisted = only === undefined && !isReadable(metadata) ? unlistedLeakPatch(metadata, since) : {};
+  return keys.length + Object.keys(unlisted).length === 0
+    ? {}
+    : { ...leakReportPatch(metadata, keys, since, only && keys), ...unlisted };
 }

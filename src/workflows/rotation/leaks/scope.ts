@@ -33,7 +33,7 @@ import type { PlannedManualStep } from '../batch/state.ts';
 export interface UnmanagedValues {
   /** The values that another command can replace. */
   readonly left: readonly PlannedManualStep[];
-  /** The objects whose leak the actor may record. */
+  /** The objects that the actor may see. */
   readonly objects: readonly LeakedObjectName[];
   /** The values that the bot can't replace, and the sources that it couldn't check. */
   readonly others: readonly OtherHolder[];
@@ -119,12 +119,10 @@ async function findInCluster(
     );
   return {
     left: entries.filter((entry) => 'next' in entry),
-    objects: sources
-      .filter(({ namespace }) => permissions.allows(actor, 'rotate', { namespace }))
-      .map(({ kind, namespace, name }) => ({
-        kind,
-        target: `${qualifiedNamespace(locate(view, { namespace }))}/${name}`,
-      })),
+    objects: sources.filter(isVisible).map(({ kind, namespace, name }) => ({
+      kind,
+      target: `${qualifiedNamespace(locate(view, { namespace }))}/${name}`,
+    })),
     others: [...entries.filter((entry) => 'why' in entry), ...unchecked],
     matched: new Set(matching.map(([scope]) => scope)),
     hidden: sources.length - entries.length,

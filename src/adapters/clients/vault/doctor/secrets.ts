@@ -95,7 +95,10 @@ function checkVersions(existing: ReadSecrets): readonly Finding[] {
           findings.warning(
             'some ExternalSecrets read paths whose latest version has been deleted',
             listSome(gone.map(({ where }) => where)),
-            [undeleteCommand(firstGone.where, firstGone.metadata.currentVersion), ', or write a new value'],
+            [
+              undeleteCommand(firstGone.where, firstGone.metadata.currentVersion),
+              ', or write a new value if the old one has leaked',
+            ],
           ),
         ]),
     ...(firstFew === undefined

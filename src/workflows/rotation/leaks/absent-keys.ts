@@ -1,0 +1,42 @@
+/** Finds the keys that a path's newest version doesn't show, although a Secret or a pod may have their values. */
+
+import { isReadable } from '../../../changes/lost/find.ts';
+import { findRemovedKeys } from '../../../changes/lost/removed-keys.ts';
+import type { KeyName, VaultPath } from '../../../core/names/names.ts';
+import type { Context } from '../../../engine/operation.ts';
+import type { Dated } from '../../../keys/metadata/dates.ts';
+import { keysWithLocation } from '../../../keys/metadata/locations.ts';
+import { includesKey } from '../../../keys/selection/missing.ts';
+import { keysNamedByReaders } from '../../../keys/selection/select.ts';
+import { dottedNames } from '../../../keys/selection/versions.ts';
+
+/** An ExternalSecret that has never synced is waiting for a first value, so it has no leaked one. */
+export function absentKeysOfReaders(
+  { secretSync }: Pick<Context, 'secretSync'>,
+  path: VaultPath,
+  existing: readonly KeyName[],
+): readonly KeyName[] {
+  const synced = secretSync.readersOf(path).filter(({ refreshTime }) => refreshTime !== undefined);
+  return keysNamedByReaders(synced, path, existing).filter((key) => !includesKey(existing, key));
+}
+
+/** Finds those that no ExternalSecret has to name. Vault errors propagate. */
+export async function findFormerKeys(context: Context, path: VaultPath): Promise<readonly KeyName[]> {
+  const { vault, call, secretSync } = context;
+  const metadata = await vault.metadata(path, call);
+  if (!isReadable(metadata)) return guessKeys(context, path, metadata);
+  return (await findRemovedKeys(context, { path, metadata }, secretSync.readersOf(path))).map(
+    ({ key }) => key,
+  );
+}
+
+/** Vault doesn't list the keys of a deleted version, so this list may be incomplete. */
+async function guessKeys(
+  { vault, call }: Context,
+  path: VaultPath,
+  metadata: Dated,
+): Promise<readonly KeyName[]> {
+  const earlier = metadata.versions.findLast(({ state }) => state === 'live');
+  const listed = earlier ? dottedNames(await vault.versionKeys(path, earlier.version, call)) : [];
+  return [...listed, ...keysWithLocation(metadata).filter((key) => !includesKey(listed, key))];
+}

@@ -1,0 +1,112 @@
+/** A leak is reported after its value has left the newest version. */
+
+import { describe, expect, test } from 'vitest';
+import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
+import { canary, type Harness, openHarness, shownText } from '../../../../support/harness.ts';
+import { leakItems } from '../../../../support/leak-items.ts';
+
+const path = 'shop/web';
+const located = { 'chatelaine-locations': 'token=vault-only' };
+const reads = { names: [{ path, how: 'data', property: 'token' }], extracts: [{ path, how: 'extract' }] };
+
+function open(how: keyof typeof reads, custom: Record<string, string> = located): Harness {
+  const harness = openHarness();
+  harness.vault.put(path, { token: canary }, custom, 1);
+  harness.cluster.add(externalSecret(path, [], { reads: reads[how], syncedResourceVersion: '1-a' }));
+  harness.cluster.run(workload(path));
+  return harness;
+}
+
+const mark = ({ vault }: Harness, what: 'deleted' | 'undeleted' | 'destroyed') =>
+  vault.store.mark(path, [1], what, 'somebody');
+
+const removals = {
+  'a deleted version': (harness: Harness) => mark(harness, 'deleted'),
+  'a destroyed version': (harness: Harness) => mark(harness, 'destroyed'),
+  'a write without it': ({ vault }: Harness) => vault.overwrite(path, { url: 'https://example.org' }),
+};
+
+describe.each(['names', 'extracts'] as const)('if the ExternalSecret %s the key', (how) => {
+  describe.each(Object.entries(removals))('after %s', (_removal, remove) => {
+    test.each([path, `${path} token`])('leaked %s lists the key, and the advice warns', async (scope) => {
+      const harness = open(how);
+      remove(harness);
+      expect(shownText(await harness.ask(`secret status ${path}`))).not.toContain('reported as leaked');
+      const result = shownText(await harness.ask(`secret leaked ${scope} --confirm`));
+      expect(result).toContain('The leak is recorded');
+      expect((await leakItems(harness)).map(({ key }) => key)).toContain('token');
+      expect(shownText(await harness.ask(`secret status ${path}`))).toMatch(/reported as leaked.*back/s);
+    });
+  });
+
+  test('an undelete leaves only the key’s item, and a rotation closes that', async () => {
+    const harness = open(how);
+    mark(harness, 'deleted');
+    await harness.ask(`secret leaked ${path} --confirm`);
+    mark(harness, 'undeleted');
+    expect(await leakItems(harness)).toMatchObject([{ key: 'token', next: 'rotate' }]);
+    await harness.ask(`secret rotate ${path} token`);
+    expect(await leakItems(harness)).toEqual([]);
+  });
+
+  test('the leak of a deleted path is listed until a person confirms the replacement', async () => {
+    const harness = open(how);
+    harness.vault.store.remove(path, 'somebody');
+    expect(shownText(await harness.ask(`secret leaked ${path} --confirm`))).toContain('The leak is recorded');
+    expect(shownText(await harness.ask(`secret status ${path}`))).toContain('reported as leaked');
+    harness.vault.overwrite(path, { token: canary });
+    expect(await leakItems(harness)).toMatchObject([{ secret: path, next: 'confirm' }]);
+    await harness.ask(`secret leaked ${path} --replaced --confirm`);
+    expect(await leakItems(harness)).toEqual([]);
+  });
+});
+
+describe('a deleted version of which no key is known', () => {
+  async function reported(): Promise<Harness> {
+    const harness = open('extracts', {});
+    mark(harness, 'deleted');
+    await harness.ask(`secret leaked ${path} --confirm`);
+    return harness;
+  }
+
+  test('is listed, and the advice to undelete it warns', async () => {
+    const harness = await reported();
+    expect(await leakItems(harness)).toMatchObject([{ path, version: 1, next: 'inspect' }]);
+    expect(shownText(await harness.ask(`secret status ${path}`))).toMatch(/Warning: these.*kv undelete/s);
+  });
+
+  test.each([
+    ['an undelete', (harness: Harness) => mark(harness, 'undeleted')],
+    ['a copy', ({ vault }: Harness) => vault.overwrite(path, { token: canary })],
+  ])('stays listed after %s and a sync, and its button reports the keys', async (_how, bringBack) => {
+    const harness = await reported();
+    bringBack(harness);
+    await harness.ask(`secret sync ${path} --restart`);
+    expect(await leakItems(harness)).toMatchObject([{ path, version: 1, next: 'rotate' }]);
+    const { actions: [button] = [] } = await harness.ask('secret todo --kind leaked');
+    const { actions: [confirm] = [] } = await harness.ask(button.command);
+    await harness.ask(confirm.command);
+    expect((await leakItems(harness)).map(({ key }) => key)).toEqual(['token']);
+  });
+
+  test('is closed once the bot has replaced and delivered every key', async () => {
+    const harness = await reported();
+    mark(harness, 'undeleted');
+    await harness.ask(`secret rotate ${path} token --location vault-only --no-restart`);
+    expect(await leakItems(harness)).toHaveLength(1);
+    await harness.ask(`secret sync ${path}`);
+    expect(await leakItems(harness)).toEqual([]);
+  });
+
+  test('can be withdrawn', async () => {
+    const harness = await reported();
+    expect((await harness.ask(`secret leaked ${path} --withdraw --confirm`)).state).toBe('success');
+    expect(harness.vault.store.entry(path).custom).toEqual({});
+  });
+
+  test('can be dismissed', async () => {
+    const harness = await reported();
+    await harness.ask(`secret dismiss ${path} --kind leaked --reason replaced`);
+    expect(await leakItems(harness)).toEqual([]);
+  });
+});

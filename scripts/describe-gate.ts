@@ -56,6 +56,7 @@ const guards: Readonly<Record<GateGuard, string>> = {
   missingKey: 'a missing key',
   limits: 'a dropped version',
   leak: 'an open leak',
+  restoredLeak: 'a leak that was reported after the plan',
   unanswered: 'unanswered reads',
   oldData: 'old data',
 };
@@ -100,7 +101,7 @@ export function gatePage(): string {
   return `# The gate’s rules
 
 Every write, deletion, sync and restart passes one gate: for its plan, and again just before it happens. It always needs a [grant](../../../docs/permissions.md), no [freeze](../../../docs/freezes.md),
-and no pull request that is waiting to approve the same new key.
+and no pull request that is waiting to approve the same new key. An undo stops if a value that it would restore was reported as leaked after its plan.
 
 **Slack asks about everything in this table,** unless you type \`--confirm\`. A button only answers what its message showed. The last column is for the schedule, and
 for what only appears after the plan, such as while a link or a pull request waits.

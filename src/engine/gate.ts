@@ -33,6 +33,8 @@ export interface PlannedWrite {
   readonly isDone: boolean;
   /** The version that it made, if that is certain. */
   readonly version?: number | undefined;
+  /** Set for a restore that hasn't begun, and whose plan found no leaked value. `changed` is absent if any key may change. */
+  readonly cleanRestore?: { readonly version: number; readonly changed: readonly KeyName[] | undefined };
   /** Set if an `entered` key gets a random value for now. */
   readonly hasPlaceholder?: boolean;
   /** The keys that the requester has called encryption keys. */

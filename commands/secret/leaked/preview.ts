@@ -25,17 +25,21 @@ import type {
   PlannedManualStep,
 } from '../../../src/workflows/rotation/batch/state.ts';
 import { frozenLeakAdvice, inTodoOrder } from '../../../src/workflows/rotation/leaks/follow-up.ts';
-import { hasLeakToRecord } from '../../../src/workflows/rotation/leaks/record.ts';
 
 interface Circumstances {
   readonly before: string | undefined;
+  /** Whether confirming would put anything on the to-do list. */
+  readonly canRecord: boolean;
   /** Whether a freeze covers any of the leaked values. */
   readonly isFrozen: boolean;
   /** The secrets whose rotation a freeze would stop. */
   readonly frozen: ReadonlySet<string>;
 }
 
-export function leakPreviewCard(plan: BatchPlan, { before, isFrozen, frozen }: Circumstances): Card {
+export function leakPreviewCard(
+  plan: BatchPlan,
+  { before, canRecord, isFrozen, frozen }: Circumstances,
+): Card {
   const { state } = plan;
   const { rotations } = state;
   const scope = describeBatchScope(state.scope);
@@ -83,7 +87,7 @@ export function leakPreviewCard(plan: BatchPlan, { before, isFrozen, frozen }: C
       ...(Math.max(free.length, held.length) > maxListed ? rotations.map(describeItem) : []),
     ],
     actions: [
-      ...(hasLeakToRecord(plan) ? [confirmAction(state, label, before)] : []),
+      ...(canRecord ? [confirmAction(state, label, before)] : []),
       ...markVaultOnlyActions(plan, before),
     ],
   };

@@ -27,11 +27,17 @@ export async function reportLeak(
   const planned = { kind: batchType.kind, state, ...outline };
   const isFrozen = await isPartlyFrozen(context, plan);
   const sources = await findSources(context, plan);
-  if (!confirm || !hasLeakToRecord(plan)) {
+  const canRecord = hasLeakToRecord(context, plan);
+  if (!confirm || !canRecord) {
     for (const source of sources) noteSource(context, source);
     const steps = await stepsOfWork(context, planned);
     const frozen = steps.filter(({ action, reason }) => action === 'skip' && reason === 'frozen');
-    const card = leakPreviewCard(plan, { before, isFrozen, frozen: new Set(frozen.map(({ name }) => name)) });
+    const card = leakPreviewCard(plan, {
+      before,
+      canRecord,
+      isFrozen,
+      frozen: new Set(frozen.map(({ name }) => name)),
+    });
     const isRefused = confirm && (state.left.length > 0 || state.others !== undefined);
     return { card: isRefused ? { ...card, state: 'warning' } : card, planned, plan: steps };
   }

@@ -42,6 +42,8 @@ interface CommandWait {
   nobodyWrote(): ChatelaineError;
   /** Throws to end the wait. */
   assertWanted?(): Promise<void>;
+  /** Updates the message at each poll. A failure is ignored. */
+  refresh?(): Promise<void>;
   databaseBaselines?(): Promise<DeliveryState['databaseUsers']>;
 }
 
@@ -169,6 +171,7 @@ class EntryWait {
       if (decision === 'ask' || decision === 'wait') await this.#keepWaiting(decision, baselines);
       else if (decision !== undefined) return true;
       await wait.assertWanted?.();
+      await this.#orUnknown(wait.refresh?.());
       if (await this.#orUnknown(this.#isCancelled())) throw cancelled(context.state);
       if (timeLeftMs() > 0) return undefined;
       if (this.#seen().length === 0) throw wait.nobodyWrote();

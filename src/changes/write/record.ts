@@ -3,10 +3,9 @@
 import { isInterruption } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import type { KeyName } from '../../core/names/names.ts';
-import type { MetadataChange, MetadataPatch } from '../../core/ports/vault.ts';
+import type { MetadataChange, MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
 import type { Context, StepContext } from '../../engine/operation.ts';
 import type { VersionChange } from '../../keys/metadata/changes.ts';
-import type { StoredEntries } from '../../keys/metadata/lists.ts';
 import { parsedValuesPatch } from '../../keys/metadata/parsed-values.ts';
 import { pausedByRestorePatch } from '../../keys/metadata/restores.ts';
 import { seenSecretsPatch } from '../../keys/metadata/seen-secrets.ts';
@@ -35,7 +34,7 @@ import { findUnusedKeys } from './unused-keys.ts';
 export async function recordVersion(
   context: StepContext<VersionState>,
   action: VersionChange['action'],
-  moreMetadata: (metadata: StoredEntries) => MetadataPatch = () => ({}),
+  moreMetadata: (metadata: SecretMetadata) => MetadataPatch = () => ({}),
   entered: readonly KeyName[] | undefined = action === 'set' ? context.state.created : undefined,
 ): Promise<void> {
   const { path, write, properties: keys, databaseUsers, restores, before, consumers, reason } = context.state;

@@ -5,7 +5,7 @@ import { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { Effect } from '../../core/permit.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
 import { nameKeys } from '../../core/text.ts';
-import type { ChangeRoute, GatedChange } from '../../engine/gate.ts';
+import type { ChangeRoute, GatedChange, PlannedWrite } from '../../engine/gate.ts';
 import type { Touched } from '../../engine/permissions/freeze-scope.ts';
 import type { ValueWrite } from '../../keys/metadata/values/writes.ts';
 import type { KeyChoice } from '../../keys/selection/nested.ts';
@@ -36,6 +36,10 @@ export interface VersionState
   readonly properties: readonly KeyChoice[];
   /** For a rollback, the version that is copied. */
   readonly restores?: number | undefined;
+  /** For a rollback, whether it brings a leaked value back. */
+  readonly effects?:
+    | { readonly isLeaked?: true | undefined; readonly leakedKeys?: KeyName[] | undefined }
+    | undefined;
   readonly passwordChange?: 'none' | 'unknown' | undefined;
   /** Set if a person writes the version with this command. */
   readonly command?: string | undefined;
@@ -124,6 +128,7 @@ export function changeOfVersion(
         entered,
         how: restores === undefined ? how : 'restore',
         ...gatedProgress(write),
+        ...cleanRestoreOf(state, route === 'automatic-undo' ? keys : undefined),
       },
     ],
     more,
@@ -132,6 +137,14 @@ export function changeOfVersion(
     ...change,
     overwrites: restores !== undefined || createsNoKey === true || replacesSomeKeys === true,
   };
+}
+
+function cleanRestoreOf(
+  { restores: version, effects, write }: VersionState,
+  changed: readonly KeyName[] | undefined,
+): Pick<PlannedWrite, 'cleanRestore'> {
+  const isClean = version !== undefined && write.state === 'waiting' && !effects?.isLeaked;
+  return isClean ? { cleanRestore: { version, changed } } : {};
 }
 
 export function versionFacts(state: VersionState): ResultFacts {

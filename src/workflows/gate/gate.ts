@@ -16,6 +16,7 @@ import { limits } from './guards/limits.ts';
 import { lastCopyInPods, lostData } from './guards/lost-data.ts';
 import { missingKey } from './guards/missing-key.ts';
 import { removedKey } from './guards/removed-key.ts';
+import { restoredLeak } from './guards/restored-leak.ts';
 import { isAboutToOverwrite, unanswered } from './guards/unanswered.ts';
 import { exceptions, gateGuards, rules } from './rules.ts';
 import { confirmationError, notesOf, placeholderError, postponedError, stoppedError } from './wording.ts';
@@ -29,6 +30,7 @@ export const trunkGuards: Guards = {
   missingKey,
   limits,
   leak,
+  restoredLeak,
   unanswered,
 };
 

@@ -17,6 +17,7 @@ export const gateGuards = [
   'missingKey',
   'limits',
   'leak',
+  'restoredLeak',
   'unanswered',
   'oldData',
 ] as const;

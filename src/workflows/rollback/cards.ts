@@ -14,7 +14,7 @@ import {
   restoreCard,
   restoreDeliveryCard,
 } from '../../changes/operations/restore/cards.ts';
-import { pauseLines } from '../../changes/operations/restore/effects.ts';
+import { pauseLines, restoredLeakLines } from '../../changes/operations/restore/effects.ts';
 import type { RestoreState } from '../../changes/operations/restore/state.ts';
 import { rollBackAction } from '../../changes/operations/version/cards.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
@@ -58,7 +58,9 @@ export function rollbackCard(rollback: RollbackState, status: OperationStatus, p
   const cards = restored.flatMap((item) => {
     const { restore, fault } = item;
     const own = { ...status, fault };
-    return restore ? withCredentials(restoredCard(item, restore, own, items), restore, own, '') : [];
+    if (restore === undefined) return [];
+    const card = withCredentials(restoredCard(item, restore, own, items), restore, own, '');
+    return { ...card, lines: [...restoredLeakLines(restore), ...(card.lines ?? [])] };
   });
   const main = cards.find((card) => card.state === 'failure') ?? cards[0];
   if (main === undefined) return withLines(origin.card(state, originStatus), reasons);

@@ -161,9 +161,13 @@ function nextStepOf(item: WorkItem): NextStep {
 function stepWithoutObstacle(item: WorkItem): NextStep {
   if (item.hold?.waitsFor === 'copy') return setCopy;
   if (item.wayBack && wayBackActions(item.target, item.wayBack).length === 0) return nextSteps.inspect;
-  if (item.isUnlisted && item.next === 'rotate') return continueReport;
   if (item.kind === 'leaked' && item.next === 'confirm' && item.key !== undefined) return confirmUnused;
+  if (continuesReport(item)) return continueReport;
   return item.missingKeys === undefined ? stepForKind(item) : provideMissing;
+}
+
+function continuesReport({ isUnlisted, next }: WorkItem): boolean {
+  return isUnlisted === true && next === 'rotate';
 }
 
 function stepForKind({ kind, next, isByHand, needsUndo }: WorkItem): NextStep {

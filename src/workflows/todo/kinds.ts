@@ -33,7 +33,11 @@ const rows = {
   leaked: {
     label: 'leaked',
     isWarning: true,
-    find: (subject) => [...findLeakedKeys(subject), ...findLeakedPassword(subject), ...findUnlistedLeak(subject)],
+    find: (subject) => [
+      ...findLeakedKeys(subject),
+      ...findLeakedPassword(subject),
+      ...findUnlistedLeak(subject),
+    ],
     describe: (what, item) =>
       describeHeldLeak(what, item) ?? (item.isCopy ? describeCopiedLeak : describeLeak)(what, item),
   },

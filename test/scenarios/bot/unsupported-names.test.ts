@@ -52,8 +52,12 @@ describe('a secret that also reads a path with a space', () => {
   });
 
   test('a leak of a key in that path is left to the requester', async () => {
-    const card = await open().ask('secret leaked shop/web --key session --confirm', shell);
-    expect(wordsOf(card)).toContain('doesn’t accept the name of its path');
+    const { ask } = open();
+    const report = 'secret leaked shop/web --key session';
+    expect(wordsOf(await ask(report))).toContain('doesn’t accept the name of its path');
+    const card = await ask(`${report} --confirm`);
+    expect(wordsOf(card)).toContain('replace them directly in Vault');
+    expect(wordsOf(await ask('secret todo shop'))).toContain('paths with unsupported names after a leak');
     expect(card.state).not.toBe('success');
   });
 

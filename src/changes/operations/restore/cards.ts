@@ -14,7 +14,7 @@ import { credentialWarnings, severalCredentialsWarnings, withCredentials } from 
 import { openCredentials } from '../../issuers/state.ts';
 import { isOtherVersion } from '../../write/compare-restored.ts';
 import { versionCard } from '../version/cards.ts';
-import { effectLines, withHazards } from './effects.ts';
+import { effectLines, restoredLeakLines, withHazards } from './effects.ts';
 import type { RestoreState } from './state.ts';
 
 /** `command` confirms exactly this rollback. */
@@ -71,7 +71,11 @@ function versionRestoreCard(state: RestoreState, status: OperationStatus): Card 
   return {
     ...card,
     title: `The change to ${target} ${write.state === 'waiting' ? 'was not' : 'may have been'} undone`,
-    lines: [...(card.lines ?? []), ...manualRestoreLines(state, status.fault?.code)],
+    lines: [
+      ...(card.lines ?? []),
+      ...restoredLeakLines(state),
+      ...manualRestoreLines(state, status.fault?.code),
+    ],
   };
 }
 
@@ -163,6 +167,8 @@ export function manualRestoreLines(
 ): readonly Text[] {
   // A rollback in Vault alone would deliver a credential that its issuer may no longer accept.
   if (state.credentials !== undefined) return [];
+  // The command would bypass the gate's refusal.
+  if (code === 'not-rotatable') return [];
   const warning = manualWarnings[code ?? ''] ?? '';
   return [
     [

@@ -66,8 +66,7 @@ export function effectLines(state: Rollback, { phase }: Pick<OperationStatus, 'p
   const isDone = write.version !== undefined;
   if (effects === undefined || (!isDone && phase === 'ended')) return [];
   const lines = [
-    effects.isLeaked &&
-      `Warning: ${describeLeak(effects, `v${restores}`)}. ${isDone ? 'The leaked values are back in Vault' : 'Going back to it would put the leaked values back into use'}.`,
+    ...restoredLeakLines(state),
     ...(effects.dead ?? []).map(
       ({ key, cause, on }) =>
         `Warning: the value of ${key} in v${restores} ${cause === 'revoked' ? 'was reported as revoked' : 'expired'} on ${on}, so it probably no longer works.`,
@@ -78,6 +77,15 @@ export function effectLines(state: Rollback, { phase }: Pick<OperationStatus, 'p
       : undefined,
   ];
   return [...lines.flatMap((line) => line ?? []), ...pauseLines(state)];
+}
+
+export function restoredLeakLines({ effects, restores, write }: Rollback): readonly string[] {
+  if (!effects?.isLeaked) return [];
+  const result =
+    write.version === undefined
+      ? 'Going back to it would put the leaked values back into use'
+      : 'The leaked values are back in Vault';
+  return [`Warning: ${describeLeak(effects, `v${restores}`)}. ${result}.`];
 }
 
 function describeLeak({ leakedKeys }: RestoreEffects, version: string): string {

@@ -20,6 +20,7 @@ import { compareRestored } from '../../write/compare-restored.ts';
 import { changeOfVersion, describeSubject, touchedByVersion, versionFacts } from '../../write/state.ts';
 import { isWriteFinished } from '../../write/write-step.ts';
 import { undoCard } from '../restore/by-hand-cards.ts';
+import { noteLateLeak } from '../restore/late-leak.ts';
 import { versionDelivery } from '../version/deliveries.ts';
 import { afterVersion, versionSteps } from '../version/steps.ts';
 import { setByHandCard } from './cards.ts';
@@ -73,10 +74,17 @@ async function wait(context: StepContext<SetByHandState>): Promise<void> {
     renew: ([open]) => renew(context, open?.before ?? context.state.before),
     check: (actor) => checkSet({ ...context, state: context.state, actor }),
     nobodyWrote: () => nobodyWrote(context.state),
+    refresh: () => warnOfLateLeak(context),
     databaseBaselines: () => renewDatabaseBaselines(context),
   });
   if (evidence === 'none' && !isUndo) await keepLeaksOpen(context);
   for (const { version } of context.state.entry?.seen ?? []) await saveWrite(context, version);
+}
+
+/** The person may not have run an undo's command yet. */
+async function warnOfLateLeak(context: StepContext<SetByHandState>): Promise<void> {
+  const { vault, call, state } = context;
+  if (state.restores !== undefined) noteLateLeak(context, await vault.metadata(state.path, call));
 }
 
 async function renew(context: StepContext<SetByHandState>, before: number): Promise<void> {

@@ -30,8 +30,13 @@ export function stepsOfSet(
             keys: keys.map((key) => ({ ...key, kind: 'typed' })),
             ...(expiry && { settings: { expires: expiry.date } }),
           }
-        : { ...write, action: 'restore', restoredVersion: restores, keys },
+        : { ...write, action: 'restore', restoredVersion: restores, keys, ...leakSetting(effects) },
     ),
     ...noteSteps(target, [...lines.map(textWithCommands), ...warnings]),
   ];
+}
+
+/** A plan's ID leaves out its warnings. This changes the ID, so that a button from before the report asks again. */
+function leakSetting(effects: SetByHandState['effects']): Pick<PlanStep, 'settings'> {
+  return effects?.isLeaked ? { settings: { leaked: effects.leakedKeys?.join(', ') ?? 'every key' } } : {};
 }

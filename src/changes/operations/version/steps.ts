@@ -27,6 +27,7 @@ import { recordStaleRead, retractVerifiedVersion } from '../../write/record-vers
 import type { VersionState } from '../../write/state.ts';
 import { watchVersion } from '../../write/watch-version.ts';
 import { writeValues } from '../../write/write-step.ts';
+import { noteLateLeak } from '../restore/late-leak.ts';
 
 /**
  * `write` produces the version. `moreMetadata` is stored together with the version's author. engine/run.ts checks the
@@ -42,7 +43,10 @@ export function versionSteps<State extends VersionState>(
   moreMetadata?: (state: Readonly<State>, metadata: StoredEntries) => MetadataPatch,
 ) {
   const record = (context: StepContext<State>): Promise<void> =>
-    recordVersion(context, action, (metadata) => moreMetadata?.(context.state, metadata) ?? {});
+    recordVersion(context, action, (metadata) => {
+      noteLateLeak(context, metadata, action === 'rollback');
+      return moreMetadata?.(context.state, metadata) ?? {};
+    });
   return [
     { name: 'prepare', run: prepare },
     { name: write.name, run: (context) => write.run(context).then(() => aimLoginChecks(context)) },

@@ -1,7 +1,6 @@
 /** Explains what a person must do about the values that a batch can't rotate. */
 
 import { isReadable } from '../../../changes/lost/find.ts';
-import { takesWhole } from '../../../keys/selection/removed.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { capitalise, findShellCommands } from '../../../core/cards/card.ts';
 import { hasVaultCommand } from '../../../core/cards/commands.ts';
@@ -22,6 +21,7 @@ import { describeKeyReason, type KeyReason } from '../../../keys/answer/reason.t
 import type { LeakedObjectName } from '../../../keys/records/leaked-objects.ts';
 import { isHashOf } from '../../../keys/selection/hash-names.ts';
 import { findLeaves, hasKey } from '../../../keys/selection/nested.ts';
+import { takesWhole } from '../../../keys/selection/removed.ts';
 import { keysNamedByReaders } from '../../../keys/selection/select.ts';
 import { type PlannedPath, type SelectedSecret, unsupportedPathsAmong } from './selection.ts';
 import type { ManualCause, PlannedManualStep } from './state.ts';

@@ -17,7 +17,7 @@ import type { RecordStore } from '../../../engine/records/records.ts';
 import { mountViews } from '../../../engine/views.ts';
 import { type Dated, isRotatedSince } from '../../../keys/metadata/dates.ts';
 import { secretKeysAmong } from '../../../keys/metadata/locations.ts';
-import { leakReportPatch, reportedKeys } from '../../../keys/metadata/values/leak-reports.ts';
+import { leakReportPatch } from '../../../keys/metadata/values/leak-reports.ts';
 import { readValueRecords } from '../../../keys/metadata/values/records.ts';
 import { unlistedLeakPatch } from '../../../keys/metadata/values/unlisted-leak.ts';
 import {
@@ -36,6 +36,7 @@ import {
 import { leakedPathsOf } from '../../../keys/records/leaked-paths.ts';
 import { existingKeys } from '../../../keys/selection/existing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
+import { isReported } from '../../../keys/state/leaks-in-use.ts';
 import { isWrittenSince } from '../batch/item.ts';
 import {
   type BatchPlan,
@@ -50,10 +51,35 @@ type Outcome = Pick<BatchState, 'unlisted' | 'isRecorded' | 'others'>;
 
 type RecordContext = Context & { readonly records: RecordStore };
 
-export function hasLeakToRecord({ state, leakedRoles, leakedObjects }: BatchPlan): boolean {
+export function hasLeakToRecord(context: Context, { state, leakedRoles, leakedObjects }: BatchPlan): boolean {
   return (
-    state.rotations.length + leakedRoles.length + leakedObjects.length > 0 || state.manualPaths !== undefined
+    state.rotations.length > 0 ||
+    state.manualPaths !== undefined ||
+    [...leakedRoles, ...leakedObjects].some((each) => mayReport(context, each))
   );
+}
+
+/** An object belongs to no mount, so a grant for any of them counts. */
+function mayReport(context: Context, leaked: LeakedRole | LeakedObjectName): boolean {
+  const namespace = namespaceOf(leaked.target);
+  return 'kind' in leaked
+    ? mountViews(context.fleet).some(({ permissions }) =>
+        permissions.allows(context.actor, 'rotate', { namespace }),
+      )
+    : inView(context, leaked.view).permissions.allows(context.actor, 'rotate', {
+        namespace,
+        role: leaked.role,
+      });
+}
+
+function assertMayReport(context: Context, leaked: LeakedRole | LeakedObjectName): void {
+  if (!mayReport(context, leaked))
+    throw errorBeforeChange({
+      code: 'not-permitted',
+      activity: `recording the leak in ${leaked.target}`,
+      problem: 'that requires the rotate permission',
+      next: 'Ask an admin to report it.',
+    });
 }
 
 /** Safe to repeat. A failure is only returned, because the rotations must go on. */
@@ -64,18 +90,14 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
   const objects = new LeakedObjects(records);
   const patiently = outlastingStalls(context);
   const recordRole = async (leaked: LeakedRole): Promise<void> => {
-    const { permissions } = inView(context, leaked.view);
-    permissions.require(actor, 'rotate', { namespace: namespaceOf(leaked.target), role: leaked.role });
+    assertMayReport(context, leaked);
     const lastRotation = await readLastRotation(context, leaked);
     // A batch that continues an earlier one must not mark the replacement as leaked.
     if (Date.parse(lastRotation ?? '') > Date.parse(since)) return;
     await patiently(() => objects.add({ ...roleName(context, leaked), lastRotation, ...report }, call));
   };
   const recordObject = async (leaked: LeakedObjectName): Promise<void> => {
-    const where = { namespace: namespaceOf(leaked.target) };
-    // An object belongs to no mount, so a grant for any of them counts.
-    const granted = mountViews(context.fleet).find((each) => each.permissions.allows(actor, 'rotate', where));
-    (granted ?? context).permissions.require(actor, 'rotate', where);
+    assertMayReport(context, leaked);
     await patiently(() => objects.add({ ...leaked, keys, ...report }, call));
   };
   const keysByPath = new Map(plan.leakedKeys?.map((each) => [idOfPath(each), each.keys]));
@@ -258,7 +280,7 @@ async function recordPath(
 
 function assertRecorded(metadata: Dated, names: readonly KeyName[], target: string): void {
   const keys = secretKeysAmong(metadata, names);
-  if (keys.length === 0 || keys.some((key) => reportedKeys(metadata).includes(key))) return;
+  if (keys.length === 0 || keys.some((key) => isReported(metadata, key))) return;
   throw errorBeforeChange({
     code: 'no-such-property',
     activity: `recording the leak in ${target}`,

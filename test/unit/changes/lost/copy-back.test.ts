@@ -6,7 +6,9 @@ import { recoveryLines } from '../../../../src/changes/lost/wording.ts';
 import { renderShellCommand } from '../../../../src/core/cards/shell-command.ts';
 import { exemptPermit } from '../../../../src/core/permit.ts';
 import { externalSecret, reads } from '../../../support/fake-cluster.ts';
+import { FakeLeases } from '../../../support/fake-leases.ts';
 import { FakeVault } from '../../../support/fake-vault.ts';
+import { recordsIn } from '../../../support/records.ts';
 
 const vault = new FakeVault(Date.now);
 const token = reads('media/app#token');
@@ -55,7 +57,7 @@ test('gives no partial copy of a path that another ExternalSecret reads whole', 
   const linesWith = (...readers) =>
     recoveryLines(
       lossOf(one, token.path, undefined),
-      { vault, view: {}, secretSync: { readersOf: () => readers } },
+      { vault, view: {}, records: recordsIn(new FakeLeases()), secretSync: { readersOf: () => readers } },
       undefined,
     );
   expect(JSON.stringify(await linesWith(one))).toContain('--repair');

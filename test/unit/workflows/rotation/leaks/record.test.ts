@@ -1,12 +1,12 @@
 import { describe, expect, test, vi } from 'vitest';
-import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
-import { fault } from '../../../../support/fake-vault.ts';
-import { canary, grant, type Harness, openHarness, shownText } from '../../../../support/harness.ts';
-import { certificate } from '../../../../support/fake-certificates.ts';
-import { enterValue } from '../../../../support/fake-logins.ts';
-import { kustomization } from '../../../../support/flux-objects.ts';
-import { leakItems } from '../../../../support/leak-items.ts';
 import type { ManualCause } from '../../../../../src/workflows/rotation/batch/state.ts';
+import { certificate } from '../../../../support/fake-certificates.ts';
+import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
+import { enterValue } from '../../../../support/fake-logins.ts';
+import { fault } from '../../../../support/fake-vault.ts';
+import { kustomization } from '../../../../support/flux-objects.ts';
+import { canary, grant, type Harness, openHarness, shownText } from '../../../../support/harness.ts';
+import { leakItems } from '../../../../support/leak-items.ts';
 
 test.each([
   ['a key', 'media/jellyfin api-key'],
@@ -45,7 +45,7 @@ function withKeys(keys: Record<string, string>, more = {}, custom = {}) {
 const withSecret =
   (more: object) =>
   ({ cluster }: Harness): void =>
-    void cluster.add(externalSecret(path, [], more));
+    cluster.add(externalSecret(path, [], more));
 
 const withSecretInGit =
   (more: object) =>
@@ -55,7 +55,7 @@ const withSecretInGit =
     flux.sight = { state: 'installed', kustomizations: [unit], sources: [] };
   };
 
-const withCertificate = ({ certificates }: Harness): void => void certificates.add(certificate(path));
+const withCertificate = ({ certificates }: Harness): void => certificates.add(certificate(path));
 
 const role = { mount: 'database', name: 'web' };
 
@@ -66,7 +66,7 @@ const manualSteps: Record<ManualCause | 'in-git', [(harness: Harness) => void, s
   external: [[withKeys({ token: 'external' }), 'Revoke it there first', 'token in shop/web']],
   shared: [[withKeys({ token: 'shared' }), 'Change it there first', 'token in shop/web']],
   'location-unknown': [[withKeys({ token: '' }), 'might depend on this value', 'token in shop/web']],
-  'likely-setting': [[withKeys({ LOG_LEVEL: '' }), 'setting', 'LOG_LEVEL in shop/web']],
+  'likely-setting': [[withKeys({ TZ: '' }), 'setting', 'TZ in shop/web']],
   'likely-issued': [[withKeys({ CLIENT_SECRET: '' }), 'CLIENT_SECRET', 'CLIENT_SECRET in shop/web']],
   'password-hash': [
     [withKeys({ WEB_PASSWORD_HASH: '' }), 'hash', 'WEB_PASSWORD_HASH in shop/web'],
@@ -79,7 +79,11 @@ const manualSteps: Record<ManualCause | 'in-git', [(harness: Harness) => void, s
   'key-pair': [[withKeys({ 'tls.key': '', 'tls.crt': '' }), 'tls.key', 'tls.key in shop/web']],
   protected: [[withKeys({ ENCRYPTION_KEY: '' }), 'ENCRYPTION_KEY', 'ENCRYPTION_KEY in shop/web']],
   'encryption-key': [
-    [withKeys({ token: 'external' }, {}, { 'chatelaine-encryption-keys': 'token=yes' }), 'encrypt', 'token in shop/web'],
+    [
+      withKeys({ token: 'external' }, {}, { 'chatelaine-encryption-keys': 'token=yes' }),
+      'encrypt',
+      'token in shop/web',
+    ],
   ],
   missing: [
     [
@@ -98,14 +102,22 @@ const manualSteps: Record<ManualCause | 'in-git', [(harness: Harness) => void, s
   ],
   'unsupported-path': [
     [
-      withSecret({ unsupportedReads: [{ key: 'shop/a b', how: 'extract' }] }),
+      withSecret({ unsupportedReads: [{ path: 'shop/a b' }] }),
       'replace them directly in Vault',
       'paths with unsupported names',
     ],
   ],
   refused: [
-    [withKeys({ token: 'vault-only' }, {}, { 'managed-by': 'external-secrets' }), 'PushSecret', 'token in shop/web'],
-    [withKeys({ token: 'vault-only' }, { reads: [{ ...extract, version: 1 }] }), 'pinned', 'token in shop/web'],
+    [
+      withKeys({ token: 'vault-only' }, {}, { 'managed-by': 'external-secrets' }),
+      'PushSecret',
+      'token in shop/web',
+    ],
+    [
+      withKeys({ token: 'vault-only' }, { reads: [{ ...extract, version: 1 }] }),
+      'pinned',
+      'token in shop/web',
+    ],
   ],
   'in-git': [
     [withSecretInGit({ decryption: { provider: 'sops' } }), 'Secret shop/web', 'the SOPS file'],
@@ -155,7 +167,7 @@ test.each([
 
 describe('a vendor’s key that was replaced before the report', () => {
   async function replaced(): Promise<Harness> {
-    const harness = openHarness({ hasEntryPage: true });
+    const harness = openHarness({ page: true });
     withKeys({ token: 'external', other: 'external' })(harness);
     await enterValue(harness, 'a new token', undefined, { path, key: 'token' });
     return harness;

@@ -399,7 +399,9 @@ export function statusCard(
     ],
     actions: [
       ...provideActions(secret, paths, unmet),
-      ...(readers.every(hasNeverSynced) || paths.some(preventsSync) ? [] : syncActions(name, whole, unmet)),
+      ...(readers.every(hasNeverSynced) || paths.some(preventsSync)
+        ? []
+        : syncActions(name, whole, [...unmet, ...waiting])),
       { label: 'Show usage', command: botCommand('secret uses', { target: name }) },
       { label: 'History', command: botCommand('secret history', { target: name }) },
     ],
@@ -418,7 +420,10 @@ function preventsSync({ facts, missing, lost }: PathStatus): boolean {
 }
 
 function syncActions(target: string, { outcome }: Verdict, unmet: Inventory): readonly Action[] {
-  const isFutile = unmet.some((each) => causeOf(each) !== 'not-synced' && !isGuessedGap(each.reason));
+  const isFutile = unmet.some(
+    (each) =>
+      causeOf(each) !== 'not-synced' && each.reason?.code !== 'mount-pending' && !isGuessedGap(each.reason),
+  );
   if (outcome === 'success' || isFutile) return [];
   const command = botCommand('secret sync', { target });
   return [{ label: 'Sync', command, ...(outcome === 'incomplete' && { style: 'primary' as const }) }];

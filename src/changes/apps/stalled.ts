@@ -122,8 +122,6 @@ function guessMount(
   writer: SyncedSecret | undefined,
   similar: SyncedSecret | undefined,
 ): Pick<StuckReference, 'reader' | 'reason'> | undefined {
-  // The kubelet mounts every volume before it pulls an image or creates a container.
-  if (pods.some(({ containers }) => containers.some(({ startError }) => startError))) return undefined;
   if (writer === undefined && similar !== undefined) {
     const names = { secret, target: formatObjectName(similar), similar: similar.targetSecret };
     return { reader: similar, reason: { code: 'secret-misnamed', ...names, isGuess: true } };

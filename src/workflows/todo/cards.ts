@@ -47,7 +47,10 @@ export function noWorkCard(closed: Closed | undefined): Card {
 /** A pod that is stuck on a Secret may be among them. */
 export function uncheckedPodLines(lists: readonly { readonly survey: AppSurvey }[]): readonly string[] {
   const missed = new Set(lists.flatMap(({ survey }) => survey.unchecked)).size;
-  return missed === 0 ? [] : [`Couldn’t check the pods of ${count(missed, 'workload')}.`];
+  if (missed > 0) return [`Couldn’t check the pods of ${count(missed, 'workload')}.`];
+  const namespaces = lists.flatMap(({ survey }) => [...survey.namespaces]);
+  const { size } = new Set(namespaces.flatMap(([name, pods]) => ('code' in pods ? name : [])));
+  return size === 0 ? [] : [`Couldn’t check the pods in ${count(size, 'namespace')}.`];
 }
 
 /** A write may have removed an encryption key from these paths. */

@@ -282,6 +282,7 @@ test('no view is calm about an app that may be waiting for a mounted Secret', as
   await expectEveryView('mounted', 'may be waiting to mount Secret shop-secret');
   for (const line of ['status mounted/shop', 'list mounted', 'todo mounted'])
     expect(await textOf(line)()).toContain('can’t tell whether Deployment mounted/shop can start');
+  expect(await textOf('status mounted/shop')()).not.toContain('[Sync]');
   expect(await homeOf(people.admin)).not.toContain('Nothing needs');
   await remove('mounted');
 });

@@ -28,7 +28,12 @@ import {
   taskCard,
 } from '../../../workflows/review/home.ts';
 import { appNotes, stalledApps } from '../../../workflows/todo/app-notes.ts';
-import { nothingChecked, showAllWork, uncomparedPathLines } from '../../../workflows/todo/cards.ts';
+import {
+  nothingChecked,
+  showAllWork,
+  uncheckedPodLines,
+  uncomparedPathLines,
+} from '../../../workflows/todo/cards.ts';
 import { type Health, hasLeader } from '../../../workflows/todo/health.ts';
 import type { WorkSource } from '../../../workflows/todo/read.ts';
 import {
@@ -129,12 +134,18 @@ export class HomePages implements Homes {
   ): Promise<readonly Card[]> {
     const { tasks, notes } = await this.#tasks(actor, work, call);
     const { checked = [], overviews = [] } = work ?? {};
-    const unseen = overviews.flatMap(({ survey }) => [...survey.unchecked, ...survey.skipped.slice(0, 1)]);
+    const unseen = overviews.flatMap(({ survey }) => survey.skipped.slice(0, 1));
     const stalled = stalledApps(overviews).map(({ secret }) => secret);
     const closed = closeSurvey({
       found: tasks,
       checked,
-      gaps: [...notes, ...unseen, ...stalled, ...uncomparedPathLines(overviews)],
+      gaps: [
+        ...notes,
+        ...unseen,
+        ...uncheckedPodLines(overviews),
+        ...stalled,
+        ...uncomparedPathLines(overviews),
+      ],
     });
     const apps = appNotes(overviews);
     const more = tasks.length - maxTasks;

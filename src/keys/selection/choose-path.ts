@@ -9,6 +9,7 @@ import type { KeyTree, Vault } from '../../core/ports/vault.ts';
 import { listKeys } from '../../core/text.ts';
 import type { Permission, Permissions } from '../../engine/permissions/permissions.ts';
 import { pathsOf, type Secret, type Secrets } from '../../engine/permissions/visible-secrets.ts';
+import { isReported } from '../state/leaks-in-use.ts';
 import { readKeyTree } from './nested.ts';
 import { adviceIfValue, findMistypedKey, mayBeValue } from './select.ts';
 import { type KeysByPath, sourcesOf } from './sources.ts';
@@ -18,7 +19,7 @@ export interface PathContext {
   readonly actor: Actor;
   readonly secrets: Secrets;
   readonly permissions: Permissions;
-  readonly vault: Pick<Vault, 'mount' | 'versionKeys'>;
+  readonly vault: Pick<Vault, 'mount' | 'versionKeys' | 'metadata'>;
   readonly call: Call;
 }
 
@@ -28,7 +29,7 @@ interface PathRequest {
   readonly keys: readonly KeyName[];
   /**
    * The path from `--path`. It selects among the paths that may supply the keys. It is refused if the ExternalSecret
-   * takes those keys from another path instead.
+   * takes those keys from another path instead, unless they have leaked.
    */
   readonly path?: VaultPath | undefined;
 }
@@ -72,7 +73,7 @@ async function locate(
   const choices = secret.paths.filter((path) =>
     sources.every((each) => each.length === 0 || each.includes(path)),
   );
-  if (isComplete && choices.some((path) => path === chosen)) return chosen;
+  if (isComplete && (await mayChoose(context, request, choices))) return chosen;
   assertRevealsNothing(context, secret, request, isComplete ? sources.flat() : secret.paths);
   // Don't reject a missing key that the ExternalSecret's template uses, because it may be waiting for its first
   // value.
@@ -80,6 +81,17 @@ async function locate(
   if (unknown.length > 0 && !isDecided(chosen, choices)) throw noSuchKey(context, secret, request, unknown);
   if (choices.length === 0) throw differentPaths(secret, keys, sources, mount);
   return pick(secret, chosen, { keys, choices, keysByPath }, mount);
+}
+
+/** A leaked value has to be replaced even if another path overrides it. */
+async function mayChoose(
+  { vault, call }: PathContext,
+  { path, keys }: PathRequest,
+  choices: readonly VaultPath[],
+): Promise<boolean> {
+  if (path === undefined || choices.includes(path)) return path !== undefined;
+  const metadata = await vault.metadata(path, call).catch(fallBackTo(undefined, call));
+  return metadata !== undefined && keys.every((key) => isReported(metadata, key));
 }
 
 /** For a command that only reads. It refuses nothing: if in doubt, a key is listed for every path that may supply it. */

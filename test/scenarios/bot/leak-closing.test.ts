@@ -107,7 +107,10 @@ async function openLab(namespace: string) {
   }
   const todo = () => ask(world, `/secret todo ${namespace}`);
   const isOpen = async () => /leak.*WEBHOOK_SECRET|WEBHOOK_SECRET.*leak/.test((await todo()).text);
-  const podsOf = (name: string) => kubernetes.containersOf(`${namespace}/${name}`).map(({ pod }) => pod);
+  const podsOf = (name: string) =>
+    kubernetes
+      .objects('Pod', namespace)
+      .flatMap(({ metadata }) => (metadata.labels.app === name ? metadata.name : []));
   const isReadable = () => vault.versions(path).find(({ version }) => version === 1).state === 'live';
   return {
     run,

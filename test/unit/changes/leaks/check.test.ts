@@ -4,6 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { recordVerifiedVersion } from '../../../../src/changes/write/record-version.ts';
 import { systemClock } from '../../../../src/core/clock.ts';
 import { exitCodeOf, reportAnswer } from '../../../../src/interfaces/terminal/result.ts';
+import { keyStateOf } from '../../../../src/keys/state/read.ts';
 import { externalSecret, fluxUser, workload } from '../../../support/fake-cluster.ts';
 import { enterValue } from '../../../support/fake-logins.ts';
 import { fault } from '../../../support/fake-vault.ts';
@@ -11,6 +12,15 @@ import { canary, openHarness, syncPerson } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 
 const path = 'media/shop';
+
+const call = { signal: new AbortController().signal, requestId: 'test' };
+
+/** During a freeze, a leak is only recorded. */
+async function reportOnly(harness, keys = ''): Promise<void> {
+  await harness.ask('secret freeze media --reason incident');
+  await harness.ask(`secret leaked ${path} ${keys} --confirm`);
+  await harness.ask('secret thaw media');
+}
 
 function openShop(keys: readonly string[], workloads = [workload(path)]) {
   const harness = openHarness({ page: true });
@@ -107,6 +117,34 @@ describe('a leak whose users the bot can’t see', () => {
     expect(await steps()).toEqual(['TOKEN confirm']);
   });
 
+  test('stays open if no ExternalSecret reads its key', async () => {
+    const { harness, steps } = openShop(['SESSION', 'TOKEN']);
+    harness.cluster.add(externalSecret(path, [`${path}#SESSION`]));
+    expect(wordsOf(await harness.ask(`secret leaked ${path} TOKEN --confirm`))).toContain(
+      'isn’t delivered to any Secret',
+    );
+    expect(await steps()).toEqual(['TOKEN confirm']);
+  });
+
+  test('isn’t proven to work by the confirmation', async () => {
+    const { harness } = openShop(['TOKEN'], []);
+    await harness.ask(`secret leaked ${path} --confirm`);
+    await harness.ask(confirm);
+    expect(keyStateOf({}, await harness.vault.metadata(path, call), 'TOKEN').stage).toBe('delivered');
+  });
+
+  test('doesn’t pass its question on to a later leak, whose replacement hasn’t synced', async () => {
+    const { harness, steps } = openShop(['TOKEN'], []);
+    await harness.ask(`secret leaked ${path} --confirm`);
+    const { custom } = harness.vault.store.entry(path);
+    const hold = custom['chatelaine-leak-holds'];
+    vi.spyOn(harness.cluster, 'forceSync').mockRejectedValue(fault('kubernetes-denied', 'it is denied'));
+    await harness.ask(`secret leaked ${path} --confirm`);
+    // Release 0.9.0 would leave the hold in place.
+    harness.vault.store.entry(path).custom['chatelaine-leak-holds'] = hold;
+    expect(await steps()).toContain('TOKEN sync');
+  });
+
   test('can’t be confirmed before it is replaced, or while its Secret lacks the replacement', async () => {
     const { harness, steps } = openShop(['TOKEN'], []);
     expect((await harness.ask(confirm)).state).toBe('failure');
@@ -137,8 +175,68 @@ test('a search that fails keeps the leak open, and the next sync repeats it', as
 test.each([[undefined], [['TOKEN']]])('a record without a check closes no leak (keys: %j)', async (keys) => {
   const { harness, steps } = openShop(['TOKEN'], []);
   await harness.ask(`secret leaked ${path} --confirm`);
-  const call = { signal: new AbortController().signal, requestId: 'test' };
   const context = { vault: harness.vault, clock: systemClock, call, within: () => call };
   expect(await recordVerifiedVersion(context, path, 2, { keys })).toBeUndefined();
   expect(await steps()).toEqual(['TOKEN confirm']);
+});
+
+test('a workload that only a person can restart is a step on the list', async () => {
+  const paused = workload(path, { restartedBy: { who: 'no', reason: { code: 'paused' } } });
+  const { harness, leaks } = openShop(['TOKEN'], [paused]);
+  await harness.ask(`secret leaked ${path} --confirm`);
+  expect(await leaks()).toMatchObject([{ next: 'sync', waitsFor: 'pod' }]);
+});
+
+test('a sync doesn’t trust a mounted file if Reloader has missed the change', async () => {
+  const mounting = workload(path, { uses: ['volume'], restartedBy: { who: 'reloader' } });
+  const { harness } = openShop(['TOKEN'], [mounting]);
+  const sync = vi
+    .spyOn(harness.cluster, 'forceSync')
+    .mockRejectedValue(fault('kubernetes-denied', 'it is denied'));
+  await harness.ask(`secret leaked ${path} --confirm`);
+  sync.mockRestore();
+  const { facts } = await harness.run(harness.read(`secret sync ${path} --dry-run`));
+  expect(facts().plan.steps.map(({ action }) => action)).toContain('restart');
+});
+
+describe('if Vault stops answering about the metadata after the write', () => {
+  async function leakWithout(method: 'metadata' | 'annotate') {
+    const { harness, isReadable } = openShop(['TOKEN'], []);
+    harness.vault.store.onChange(({ what }) => {
+      if (what === 'written') harness.vault.fails.set(method, fault('vault-denied', 'it is denied'));
+    });
+    return { text: wordsOf(await harness.ask(`secret leaked ${path} --confirm`)), isReadable };
+  }
+
+  test('the result says that it couldn’t check', async () => {
+    expect((await leakWithout('metadata')).text).toContain('check what still has the leaked value');
+  });
+
+  test('an unrecorded replacement is checked all the same', async () => {
+    const { text, isReadable } = await leakWithout('annotate');
+    expect([text, isReadable()]).toEqual([expect.stringContaining('found no workload'), true]);
+  });
+});
+
+test('another key’s rotation doesn’t close a leak that someone else’s write has replaced', async () => {
+  const users = ['SESSION', 'TOKEN'].map((key) =>
+    workload(`${path}-${key.toLowerCase()}`, { references: [{ use: 'env', keys: [key] }] }),
+  );
+  const { harness, steps } = openShop(['SESSION', 'TOKEN'], []);
+  for (const each of users) harness.cluster.run(each, 'shop');
+  await reportOnly(harness, 'TOKEN');
+  harness.vault.overwrite(path, { SESSION: canary, TOKEN: 'new' });
+  await harness.ask(`secret rotate ${path} SESSION`);
+  expect(await steps()).toHaveLength(1);
+});
+
+test('a key that another path overrides can only be rotated once it has leaked', async () => {
+  const { harness, steps } = openShop(['TOKEN']);
+  harness.vault.put('media/own', { TOKEN: canary }, {}, 1);
+  harness.cluster.add(externalSecret(path, [path, 'media/own'], { isPlain: true }));
+  const rotate = `secret rotate ${path} TOKEN --path ${path}`;
+  expect(wordsOf(await harness.ask(rotate))).toContain('not from kv/media/shop');
+  await reportOnly(harness);
+  await harness.ask(rotate);
+  expect(await steps()).not.toContain('TOKEN rotate');
 });

@@ -140,6 +140,7 @@ const tasksByCause: Readonly<Record<ManualCause, string>> = {
   protected: 'check that it is safe to replace',
   'encryption-key': 're-encrypt the app’s data with a new key',
   missing: 'enter a new value',
+  deleted: 'put its deleted keys back in Vault, then replace them',
   'dynamic-role': 'get new ones, and revoke the old lease',
   certificate: 'renew it with a new key',
   'in-vault': 'handle it directly in Vault',

@@ -80,6 +80,8 @@ export interface WorkFinding
   readonly isReplaced?: boolean;
   /** Set if a version has leaked whose keys couldn't be listed. */
   readonly isUnlisted?: boolean;
+  /** Set if a leaked value can't be replaced until its path has a readable version. */
+  readonly awaitsRecovery?: boolean;
   /** Set if the key's last rotation broke its app, so that the next one starts with a question. */
   readonly isRetry?: boolean;
   /** Set if the version made a workload fail, so that a sync only helps once that has recovered. */

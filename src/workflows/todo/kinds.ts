@@ -27,19 +27,21 @@ import {
 } from './findings.ts';
 import type { KindOfWork, LocatedFinding, Subject, WorkFinding } from './item.ts';
 import { describeLeakedObject } from './leaked-objects.ts';
-import { describeUnlistedLeak, findUnlistedLeak } from './unlisted-leak.ts';
+import { afterRecovery, describeDeletedLeak, findUnlistedLeak } from './unlisted-leak.ts';
 
 const rows = {
   leaked: {
     label: 'leaked',
     isWarning: true,
     find: (subject) => [
-      ...findLeakedKeys(subject),
+      ...findLeakedKeys(subject).map((each) => afterRecovery(subject, each)),
       ...findLeakedPassword(subject),
       ...findUnlistedLeak(subject),
     ],
     describe: (what, item) =>
-      describeHeldLeak(what, item) ?? (item.isCopy ? describeCopiedLeak : describeLeak)(what, item),
+      describeDeletedLeak(what, item) ??
+      describeHeldLeak(what, item) ??
+      (item.isCopy ? describeCopiedLeak : describeLeak)(what, item),
   },
   revoked: {
     label: 'revoked',
@@ -214,7 +216,6 @@ function findLeakedPassword({ role, leakedAt: date }: Subject): readonly WorkFin
 function describeLeak(what: string, item: LocatedFinding): Text {
   const { next, isReplaced, version, role, target, object, doubt, isOrphaned } = item;
   if (object !== undefined) return describeLeakedObject(object);
-  if (item.isUnlisted) return describeUnlistedLeak(what, item);
   if (isOrphaned) return describeOrphanedLeak(what, item);
   if (role !== undefined)
     return `Rotate the database password for ${target} (role ${role.name}): it has leaked.`;

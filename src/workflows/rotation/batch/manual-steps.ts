@@ -90,6 +90,10 @@ export function stepsForDroppedKeys(
 ): readonly PlannedManualStep[] {
   const existing = findLeaves(tree).names;
   const where = `${vault.mount}/${path}`;
+  if (metadata.currentVersion > 0 && !isReadable(metadata)) {
+    const next = `The newest version of ${where} is deleted, but the Secret may still have its leaked values. Chatelaine can only replace them once Vault has the keys again. To see how, run ${commandExample('secret status', { target })}.`;
+    return [{ cause: 'deleted', what: target, next }];
+  }
   const inUse = secretSync.readersOf(path).flatMap((reader) => {
     // An ExternalSecret that has never synced is waiting for a first value, so it has no leaked one.
     if (reader.refreshTime === undefined) return [];
@@ -106,10 +110,6 @@ export function stepsForDroppedKeys(
       );
   });
   if (inUse.length > 0 || tree.size > 0 || metadata.currentVersion === 0) return inUse;
-  if (!isReadable(metadata)) {
-    const next = `The newest version of ${where} is deleted, but the Secret may still have its leaked values. Enter new ones with ${commandExample('secret set', { target })}.`;
-    return [{ cause: 'missing', what: target, next }];
-  }
   const next = `Chatelaine can’t rotate any of the keys in ${where}. Replace the values and delete the old versions directly in Vault.`;
   return [{ cause: 'in-vault', what: target, next, object: { kind: 'lost-values', target, role: path } }];
 }

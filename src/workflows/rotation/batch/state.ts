@@ -109,6 +109,7 @@ export type ManualCause =
   | 'protected'
   | 'encryption-key'
   | 'missing'
+  | 'deleted'
   | 'dynamic-role'
   | 'certificate'
   | 'in-vault'

@@ -39,6 +39,13 @@ describe.each(['names', 'extracts'] as const)('if the ExternalSecret %s the key'
     });
   });
 
+  test('the list offers no rotation while the version is deleted, because it would be refused', async () => {
+    const harness = open(how);
+    mark(harness, 'deleted');
+    await harness.ask(`secret leaked ${path} --confirm`);
+    expect((await leakItems(harness)).map(({ next }) => next)).toEqual(['inspect', 'inspect']);
+  });
+
   test('an undelete leaves only the key’s item, and a rotation closes that', async () => {
     const harness = open(how);
     mark(harness, 'deleted');

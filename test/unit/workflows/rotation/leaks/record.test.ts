@@ -93,6 +93,16 @@ const manualSteps: Record<ManualCause | 'in-git', [(harness: Harness) => void, s
     ],
     [withSecret({ reads: [extract] }), 'no longer exists in Vault', 'had from shop/web'],
   ],
+  deleted: [
+    [
+      (harness) => {
+        withKeys({ token: 'vault-only' })(harness);
+        harness.vault.store.mark(path, [1], 'deleted', 'somebody');
+      },
+      'once Vault has the keys again',
+      'Put the key back in Vault',
+    ],
+  ],
   'dynamic-role': [[withDynamicRole, 'The dynamic credentials', 'the dynamic credentials']],
   certificate: [[withCertificate, 'The private key', 'the private key']],
   'in-vault': [

@@ -8,11 +8,16 @@ import { unverifiableHolder } from '../../../src/changes/delivery/state.ts';
 import { lackedKeys } from '../../../src/changes/references/stuck.ts';
 import type { Holder, Inventory } from '../../../src/changes/verdict/inventory.ts';
 import { reasonsOf } from '../../../src/changes/verdict/inventory-cards.ts';
+import { plainText } from '../../../src/core/cards/card.ts';
 import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
-import { QualifiedNamespace } from '../../../src/core/names/names.ts';
+import { formatObjectName, QualifiedNamespace } from '../../../src/core/names/names.ts';
+import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import type { MissingKeyCause } from '../../../src/core/reasons/references.ts';
 import { listKeys } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { workSourceOf } from '../../../src/workflows/todo/open-work.ts';
+import { readItems } from '../../../src/workflows/todo/read.ts';
+import { describeWork } from '../../../src/workflows/todo/wording.ts';
 
 export function unmetHolders(unmet: readonly Pick<UnmetReference, 'workload' | 'reason'>[]): Inventory {
   return unmet.map(({ workload: { kind, namespace, name }, reason }) =>
@@ -20,7 +25,10 @@ export function unmetHolders(unmet: readonly Pick<UnmetReference, 'workload' | '
   );
 }
 
-/** If no secret has the name, a pod may be waiting for a Secret that has it. Returns any other error unchanged. */
+/**
+ * If no secret has the name, a pod may be waiting for a Secret that has it. An ExternalSecret that only searches has no
+ * status either, but the lists may know why it fails. Returns any other error unchanged.
+ */
 export async function withStuckPods(
   context: CommandContext,
   target: string,
@@ -31,18 +39,32 @@ export async function withStuckPods(
   const secrets = context.secrets.all(namespace);
   const survey = await surveyApps(context, { secrets, includes: () => true }, 'namespace');
   const certain = findUnmet(context, survey, () => undefined);
-  const unmet = [...certain, ...findStalled(context, survey, () => undefined, certain)].filter(({ secret }) =>
-    target.endsWith(`/${secret}`),
+  const unmet = [...certain, ...findStalled(context, survey, () => undefined, certain)].filter(
+    ({ secret, readers }) =>
+      target.endsWith(`/${secret}`) || readers.some((each) => formatObjectName(each) === target),
   );
-  if (unmet.length === 0) return error;
+  const named = secrets.filter((each) => formatObjectName(each) === target);
+  const causes = [...(await describeFailures(context, named)), ...reasonsOf(unmetHolders(unmet))];
+  if (causes.length === 0) return error;
   const { code, activity, problem, state } = error;
   return new ChatelaineError({
     code,
     activity,
     problem,
     state,
-    next: reasonsOf(unmetHolders(unmet)).join(' '),
+    next: causes.join(' '),
   });
+}
+
+async function describeFailures(
+  context: CommandContext,
+  secrets: readonly SyncedSecret[],
+): Promise<readonly string[]> {
+  if (secrets.length === 0) return [];
+  const { open } = await readItems(workSourceOf(context), { secrets, includes: () => false }, context.call);
+  return open
+    .filter(({ kind }) => kind === 'sync-failing')
+    .map((each) => plainText(describeWork(each, context.clock.now())));
 }
 
 /** Puts `unmet` first, in place of the entries that it repeats. */

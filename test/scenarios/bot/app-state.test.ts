@@ -323,3 +323,13 @@ test('status names the same cause of a failing sync as the lists', async () => {
   await expectEveryView('excluded', 'doesn’t allow this namespace');
   world.kubernetes.remove('ExternalSecret', 'excluded', 'shop');
 });
+
+test('status names the cause for an ExternalSecret that only searches', async () => {
+  world.vault.write('searched/shop/db', { SESSION_SECRET: 'first' }, 'ada');
+  putSecret('searched', {
+    dataFrom: [{ find: { path: 'searched/shop', name: { regexp: '.*' } } }],
+    target: { template: { data: { URL: '{{ .MISSING }}' } } },
+  });
+  await expectEveryView('searched', 'searched/shop can’t be synced');
+  world.kubernetes.remove('ExternalSecret', 'searched', 'shop');
+});

@@ -2,6 +2,7 @@
 
 import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
 import { formatWorkload } from '../../../src/changes/delivery/state.ts';
+import { isOlderThanEdit } from '../../../src/changes/holders/older-pods.ts';
 import { describeHolder } from '../../../src/changes/verdict/inventory-cards.ts';
 import { type Card, capitalise, type Text } from '../../../src/core/cards/card.ts';
 import { originLinks } from '../../../src/core/products/replacement.ts';
@@ -67,6 +68,10 @@ export function leakPreviewCard(
       ),
       ...list('These are frozen, so their leak will only be recorded:', held.map(describeItem)),
       ...list(rotations.length === 0 ? 'What you must do:' : 'You must do the rest:', tasks),
+      ...list(
+        'Your new values will also restart these, which have pods from before an edit:',
+        plan.olderWorkloads,
+      ),
       ...deletionLines(state),
       ...(state.keys === undefined ? [] : ['No other key will be changed or recorded as leaked.']),
       ...(isFrozen ? [frozenLeakAdvice] : []),
@@ -98,7 +103,7 @@ function olderWorkloads({ parts }: BatchPlan, frozen: Circumstances['frozen']): 
   return parts
     .filter(({ target }) => !frozen.has(target))
     .flatMap(({ state }) => state.consumers)
-    .filter(({ reason }) => reason?.code === 'older-than-edit')
+    .filter(({ reason }) => isOlderThanEdit(reason))
     .map(formatWorkload);
 }
 

@@ -56,9 +56,14 @@ export function isMountOnly({ reason }: Pick<OtherHolder, 'reason'>): boolean {
   return reason?.code === 'unwatched-mount';
 }
 
+/** Returns the key that the holder stands for, if it is one that may contain another key's old value. */
+export function copyKeyOf({ reason }: Pick<Holder, 'reason'>): string | undefined {
+  return reason?.code === 'may-contain-credential' ? reason.key : undefined;
+}
+
 /** Whether it is a key that may contain another key's old value, which hasn't leaked. It only keeps a result from being green. */
 export function isNeutralDoubt({ state, reason }: Pick<Holder, 'state' | 'reason'>): boolean {
-  return state === 'unaffected' && reason?.code === 'may-contain-credential';
+  return state === 'unaffected' && copyKeyOf({ reason }) !== undefined;
 }
 
 /** `reason` is for the entry that stands for those that are cut off. */

@@ -9,9 +9,9 @@ import { existingKeys } from '../../keys/selection/existing.ts';
 import { issuerEntriesAt } from '../../keys/selection/issuer-entries.ts';
 import { findLeaves } from '../../keys/selection/nested.ts';
 import { findLatestReplacements, lastWriteOf } from '../../keys/state/last-writes.ts';
-import { findLeaksInPods } from '../../keys/state/leaks-in-use.ts';
+import { findLeaksInPods, findLeaksInUse } from '../../keys/state/leaks-in-use.ts';
 import { setupOf } from '../../keys/state/read.ts';
-import { uniqueHolders } from '../delivery/other-holders.ts';
+import { copyKeyOf, uniqueHolders } from '../delivery/other-holders.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { type DatabaseUsage, findAnyDatabaseUsage } from '../delivery/plan/database-usage.ts';
 import type { OtherHolder } from '../delivery/state.ts';
@@ -94,6 +94,19 @@ export async function findLastingCopies(
     ...ofLeaks.flat(),
     ...ofOthers.flat().map((each): OtherHolder => ({ ...each, state: 'unaffected' })),
   ]);
+}
+
+/** Finds the keys among `existing` whose current values may contain a leaked value that is still in use. */
+export async function findLeakedCopies(
+  context: Context,
+  stored: Required<StoredPath>,
+): Promise<readonly KeyName[]> {
+  const found = await Promise.all(
+    findLeaksInUse(setupOf(context, stored.path), stored.metadata).map(({ key, replacedIn }) =>
+      findCopiesSince(context, stored, { keys: [key], version: replacedIn ?? Number.POSITIVE_INFINITY }),
+    ),
+  );
+  return stored.existing.filter((key) => found.flat().some((each) => copyKeyOf(each) === key));
 }
 
 async function readKeys({ vault, call }: Context, path: VaultPath): Promise<readonly KeyName[]> {

@@ -5,6 +5,7 @@
 
 import type { VaultPath } from '../../core/names/names.ts';
 import type { KeysAt, SyncedSecret, VaultWrite } from '../../core/ports/secret-sync.ts';
+import type { Reason } from '../../core/reasons/reason.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
 import { findLeaksInUse } from '../../keys/state/leaks-in-use.ts';
 import { setupOf } from '../../keys/state/read.ts';
@@ -143,4 +144,9 @@ export function withoutDroppedValueSince(
     reader.ready.status === 'True' ? editedAt + 2 * roundingMs : Number.POSITIVE_INFINITY,
     replacement === undefined ? Number.POSITIVE_INFINITY : inSecretSince(unedited, replacement),
   );
+}
+
+/** Whether a workload is only restarted because of an older pod. */
+export function isOlderThanEdit(reason: Reason | undefined): boolean {
+  return reason?.code === 'older-than-edit';
 }

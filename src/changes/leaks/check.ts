@@ -9,7 +9,7 @@ import type { SecretMetadata } from '../../core/ports/vault.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { type LeakHold, leakHoldsPatch, readLeakHold } from '../../keys/metadata/leak-holds.ts';
 import { findLeaksInPods, hasDismissedLeak, type LeakInPods } from '../../keys/state/leaks-in-use.ts';
-import { setupOf } from '../../keys/state/read.ts';
+import { keyStateOf, setupOf } from '../../keys/state/read.ts';
 import { isWithinKeys } from '../../keys/state/read-replacements.ts';
 import { uniqueHolders } from '../delivery/other-holders.ts';
 import { inspectionContextOf, type PlanContext } from '../delivery/plan/context.ts';
@@ -56,7 +56,9 @@ export async function checkLeaks(
     own.flatMap(({ holders }) => holders),
   );
   const unconfirmed = own.flatMap(({ key, hold }) =>
-    hold?.waitsFor === 'confirmation' ? { path, key } : [],
+    hold?.waitsFor === 'confirmation' && isOnlyUndelivered(context, { path, metadata }, key)
+      ? { path, key }
+      : [],
   );
   const { unconfirmedLeaks: earlier = [] } = context.state;
   if (unconfirmed.length + earlier.length > 0)
@@ -74,6 +76,17 @@ export async function checkLeaks(
     leaked: found.map(({ key }) => key),
     open: found.flatMap(({ key, holders }) => (holders.length > 0 ? key : [])),
   };
+}
+
+/** Otherwise the to-do list has another step first, such as a revocation. */
+function isOnlyUndelivered(
+  context: StepContext<Delivery>,
+  { path, metadata }: { readonly path: VaultPath; readonly metadata: SecretMetadata },
+  key: KeyName,
+): boolean {
+  return keyStateOf(setupOf(context, path), metadata, key).leaks.some(
+    ({ next, doubt }) => next === 'sync' && doubt === undefined,
+  );
 }
 
 /** Only waits for Vault if a leak is expected. */

@@ -69,6 +69,8 @@ export const versionFields = {
   undoRestoresLeak: z.literal(true).optional(),
   /** Set if the write replaces a leaked value, which mustn't wait for a slow check. */
   replacesLeak: z.literal(true).optional(),
+  /** The written keys whose old values may contain another key's leaked value. */
+  leakedCopies: z.array(KeyName).optional(),
   /** Set by `--no-restart`. */
   skipsRestart: z.literal(true).optional(),
   /** Set if Vault keeps only one version of the path, so that there is no way back. */

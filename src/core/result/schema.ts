@@ -252,9 +252,9 @@ const todo = listOf('Items of the to-do list that you have permission to view, m
     )
     .optional(),
   waitsFor: z
-    .enum(['copy', 'pod', 'confirmation'])
+    .enum(['copy', 'manifest', 'pod', 'confirmation'])
     .describe(
-      'For a leaked value that is replaced: a key that may contain it, a pod that the bot can’t restart, or your confirmation that nothing uses it',
+      'For a leaked value that is replaced: a key that may contain it, the repair of a manifest, a pod that the bot can’t restart, or your confirmation that nothing uses it',
     )
     .optional(),
   copyKey: text('With `waitsFor: copy`: the key to set').optional(),

@@ -7,12 +7,13 @@ import { readEntries, type StoredEntries } from './lists.ts';
 
 /**
  * - copy: the key `copy` may contain the leaked value.
+ * - manifest: a pod has it, and couldn't start again because its Secret lacks a key.
  * - pod: a pod that the bot can't restart has it.
  * - confirmation: every holder that the bot can see has the replacement, but it can't see what uses the value.
  */
 export type LeakHold =
   | { readonly waitsFor: 'copy'; readonly copy: KeyName }
-  | { readonly waitsFor: 'pod' | 'confirmation' };
+  | { readonly waitsFor: 'manifest' | 'pod' | 'confirmation' };
 
 /** `version` is the one whose delivery found it. */
 export type StoredLeakHold = LeakHold & { readonly version: number };
@@ -25,7 +26,8 @@ export function readLeakHold({ custom }: StoredEntries, key: KeyName): StoredLea
   const [, digits, waitsFor, name] =
     /^(\d{1,9})\|(\w+)(?:\|(.+))?$/.exec(readEntries(custom, list.key).get(key) ?? '') ?? [];
   const version = Number(digits);
-  if (waitsFor === 'pod' || waitsFor === 'confirmation') return { version, waitsFor };
+  if (waitsFor === 'manifest' || waitsFor === 'pod' || waitsFor === 'confirmation')
+    return { version, waitsFor };
   const copy = KeyName.safeParse(name).data;
   return waitsFor === 'copy' && copy !== undefined ? { version, waitsFor, copy } : undefined;
 }

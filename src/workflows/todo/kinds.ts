@@ -228,7 +228,7 @@ function describeLeak(what: string, item: LocatedFinding): Text {
 
 function describeHeldLeak(
   what: string,
-  { hold, target, path, isOrphaned }: LocatedFinding,
+  { hold, target, path, key = '', isOrphaned }: LocatedFinding,
 ): Text | undefined {
   if (hold === undefined || isOrphaned) return undefined;
   if (hold.waitsFor === 'copy')
@@ -237,9 +237,11 @@ function describeHeldLeak(
       botCommand('secret policy', { target, properties: [hold.copy], path, independent: true }),
       '.',
     ];
+  if (hold.waitsFor === 'manifest')
+    return `A pod may still have the leaked value of ${what}, but couldn’t start again, because its Secret lacks a key. Repair the manifest in Git, then sync.`;
   return hold.waitsFor === 'pod'
     ? `A pod that Chatelaine can’t restart may still have the leaked value of ${what}. Let it finish or replace it yourself, then sync. If it is still there, the sync names it.`
-    : `${what} has leaked, and has a new value, but Chatelaine can’t see what uses it. Make sure that nothing still has the old one, then confirm that.`;
+    : `${what} has leaked, and has a new value, but Chatelaine can’t see what uses it. Make sure that nothing still has the old one, then confirm that with ${commandExample('secret revoked', { target, properties: [key], path, unused: true })}.`;
 }
 
 function describeUnrevokedLeak(

@@ -152,6 +152,10 @@ describe('a key that an edit of its ExternalSecret has dropped', () => {
     await lab.putWorkload('later', envFrom('app'));
     const bystanders = () => [...lab.podsOf('other'), ...lab.podsOf('later')];
     const before = bystanders();
+    // Its location is unknown, so a person would have to replace it.
+    expect((await lab.run(`leaked dropped/hook ${key}`)).text).toMatch(
+      /will also restart.*\s+• Deployment dropped\/app\n/,
+    );
     const { preview, result } = await lab.reportLeak('hook');
     expect(preview.text).toMatch(/will restart too:\s+• Deployment dropped\/app\n(?!\s*•)/);
     expect(result.state).toBe('success');
@@ -165,6 +169,7 @@ describe('a key that an edit of its ExternalSecret has dropped', () => {
     const before = lab.podsOf('app');
     expect((await lab.reportLeak('hook')).result.text).toContain('Deployment required/app');
     expect([lab.podsOf('app'), lab.has('app'), await lab.isOpen()]).toEqual([before, true, true]);
+    expect((await lab.todo()).text).toContain('Repair the manifest');
   });
 
   test('stays open for a Job that started before the edit', async () => {

@@ -44,6 +44,7 @@ import { type DatabaseUsage, findDatabaseUsage } from '../../delivery/plan/datab
 import { findDeniedRestarts } from '../../delivery/plan/denied-restarts.ts';
 import type { RestartRules } from '../../delivery/plan/restart-decision.ts';
 import type { OtherHolder } from '../../delivery/state.ts';
+import { findLeakedCopies } from '../../holders/copies.ts';
 import { findDoubtsOfWrite } from '../../holders/doubts.ts';
 import { findFirstStartHolders } from '../../holders/first-start.ts';
 import { withRestoredBaselines } from '../../holders/pending-passwords.ts';
@@ -165,7 +166,7 @@ export async function planVersion(context: PlanContext, request: VersionRequest)
     ...planLoginChecks(context, { ...source, destroysPrevious }),
     destroysPrevious: destroysPrevious || undefined,
     dropsWorking: await findNeededVersion(context, source, restores),
-    ...(!isRestore && planForKeys(context, request, { metadata, keys, created })),
+    ...(!isRestore && (await planForKeys(context, request, { metadata, keys, created }))),
     ...restartFields(mode),
     lastProvenVersion: readVerifiedVersion(metadata),
     ...(hasNoEarlierWrite(metadata) && { hasNoEarlierWrite: true as const }),
@@ -226,24 +227,44 @@ function noteUnsupportedPaths({ addNote, vault }: PlanContext, { secret, keys }:
 }
 
 /** Not for a restore, which names every key, whether or not it changes. */
-function planForKeys(
+async function planForKeys(
   context: PlanContext,
-  { path, finishesLeak, isLeak }: VersionRequest,
+  request: VersionRequest,
   { metadata, keys, created }: Pick<VersionPlan, 'metadata' | 'keys'> & { readonly created: KeyName[] },
-): Pick<
-  VersionState,
-  'confirms' | 'created' | 'createsNoKey' | 'leakedVersions' | 'replacesLeak' | 'replacesSomeKeys'
-> {
+): Promise<Pick<VersionState, 'confirms' | 'created' | 'createsNoKey' | 'replacesSomeKeys'> & LeakPlan> {
+  const { path } = request;
   const states = keyStatesOf(setupOf(context, path), metadata);
   const confirms = unconfirmedKeys(states).filter((key) => keys.includes(key));
-  const leaked = states.filter(({ key, leaks }) => keys.includes(key) && leaks.length > 0);
-  const hasLeaked = leaked.some(({ key }) => created.includes(key));
+  const leaked = states.flatMap(({ key, leaks }) => (keys.includes(key) && leaks.length > 0 ? key : []));
+  const hasLeaked = leaked.some((key) => created.includes(key));
   return {
-    ...((isLeak === true || leaked.length > 0) && { replacesLeak: true }),
     ...(confirms.length > 0 && { confirms }),
     ...((hasLeaked || loginChecksAt(context, path, created).length > 0) && { created }),
     ...(created.length === 0 && { createsNoKey: true }),
     ...(created.length > 0 && created.length < keys.length && { replacesSomeKeys: true }),
+    ...(await planForLeaks(context, request, { metadata, keys, created, leaked })),
+  };
+}
+
+type LeakPlan = Pick<VersionState, 'leakedCopies' | 'leakedVersions' | 'replacesLeak'>;
+
+async function planForLeaks(
+  context: PlanContext,
+  { secret, path, finishesLeak, isLeak }: VersionRequest,
+  {
+    metadata,
+    keys,
+    created,
+    leaked,
+  }: Pick<VersionPlan, 'metadata'> & Record<'keys' | 'created' | 'leaked', readonly KeyName[]>,
+): Promise<LeakPlan> {
+  const existing = keys.filter((key) => !created.includes(key));
+  const leakedCopies = [
+    ...(await findLeakedCopies(context, { target: secret.name, path, metadata, existing })),
+  ];
+  return {
+    ...((isLeak === true || leaked.length + leakedCopies.length > 0) && { replacesLeak: true }),
+    ...(leakedCopies.length > 0 && { leakedCopies }),
     ...(finishesLeak === true && planLeakedVersions(context, [{ path, metadata, written: keys }])),
   };
 }

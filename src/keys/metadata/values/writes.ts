@@ -8,6 +8,7 @@ import { isDeletionConfirmed, isMarkedAsLeaked } from '../leaked-versions.ts';
 import type { StoredEntries } from '../lists.ts';
 import { readVersionRecords } from '../versions.ts';
 import { readEvidence } from './evidence.ts';
+import { latestLeakReport } from './leak-reports.ts';
 import {
   hasOutsideWrites,
   isInVersion,
@@ -15,6 +16,7 @@ import {
   mayBeInVersion,
   readValueRecords,
   stateOfValue,
+  type ValueFacts,
   type ValueRecord,
   type Versioned,
   valueRecordsPatch,
@@ -32,6 +34,8 @@ export interface ValueWrite {
   /** The keys whose old values have to be revoked. */
   readonly issued?: readonly KeyName[] | undefined;
   readonly expiries?: readonly { readonly key: KeyName; readonly date: string }[] | undefined;
+  /** The keys whose old values may contain another key's leaked value. They inherit its report. */
+  readonly leakedCopies?: readonly KeyName[] | undefined;
 }
 
 /** A record that needs no action is kept for this many versions, so that `undo` can warn about its value. */
@@ -55,28 +59,33 @@ export function writtenValuesPatch({ custom }: StoredEntries, write: ValueWrite)
   return valueRecordsPatch({ custom }, records.filter(isNeeded));
 }
 
-function afterWrite(
-  before: Versioned,
-  { version, keys, isGenerated, issued = [], expiries = [] }: ValueWrite,
-): readonly ValueRecord[] {
+function afterWrite(before: Versioned, write: ValueWrite): readonly ValueRecord[] {
+  const { version, keys, issued = [], expiries = [], leakedCopies = [] } = write;
   const known = readValueRecords(before).filter(({ replacedIn }) => replacedIn === undefined);
-  const unrecorded = issued.filter((key) => !known.some((each) => each.key === key));
+  const unrecorded = [...issued, ...leakedCopies].filter((key) => !known.some((each) => each.key === key));
   const old = withCurrentFacts(before, unrecorded, {}).map((record): ValueRecord => {
     const state = stateOfValue(before, record);
     // A fact that was saved between the write and its record belongs to the new value.
     if (state === 'replaced' || record.last >= version) return record;
     if (keys.includes(record.key))
-      return {
-        ...record,
-        replacedIn: version,
-        revoke: isGenerated && (record.leaked || wasRotatedAtIssuer(before, record.key)) ? 'no' : undefined,
-      };
+      return { ...record, replacedIn: version, ...factsOfReplaced(before, record, write) };
     return state === 'current' ? { ...record, last: version } : record;
   });
   return [
     ...old,
     ...expiries.map(({ key, date }) => ({ key, first: version, last: version, earlier: [], expires: date })),
   ];
+}
+
+function factsOfReplaced(
+  before: Versioned,
+  { key, leaked }: ValueRecord,
+  { isGenerated, leakedCopies = [] }: ValueWrite,
+): ValueFacts {
+  // Nobody revokes a copy. It is the other key's value that may have to be revoked.
+  if (leakedCopies.includes(key) && leaked === undefined)
+    return { leaked: latestLeakReport(before)?.at, revoke: 'no' };
+  return { revoke: isGenerated && (leaked || wasRotatedAtIssuer(before, key)) ? 'no' : undefined };
 }
 
 function afterRestore(before: Versioned, restores: number): readonly ValueRecord[] {

@@ -22,6 +22,7 @@ import { findLeaves } from '../../../keys/selection/nested.ts';
 import { hasNamesake, nameKeyIn } from '../../../keys/selection/sources.ts';
 import { findReplaceable } from '../kinds/kv-eligibility.ts';
 import { assertKeysFound, limitToKeys, unknownWordError } from '../leaks/keys.ts';
+import { findLaterRestarts } from '../leaks/later-restarts.ts';
 import { findUnmanagedValues, type UnmanagedValues } from '../leaks/scope.ts';
 import { passwordLabel } from './cards.ts';
 import {
@@ -122,6 +123,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     manual,
     ...leakedValues(plans, manual, unmanaged),
     leakedKeys: request.keys && selections.flatMap(leakedKeysIn),
+    olderWorkloads: plans.flatMap((each) => each.olderWorkloads ?? []),
     unknownFormats: plans.flatMap((each) => each.unknownFormats ?? []),
   };
 }
@@ -281,6 +283,7 @@ interface ItemPlan {
   /** Whether the item was already written after `before`, but is not finished. */
   readonly isRetry?: boolean;
   readonly unknownFormats?: readonly string[];
+  readonly olderWorkloads?: readonly string[];
   readonly left: readonly PlannedManualStep[];
 }
 
@@ -367,7 +370,9 @@ async function planPath(
         planKeys(context, request, { path, target, properties: group }, { metadata, unformatted }),
       ),
     );
-    return [{ ...first, left: [...first.left, ...left] }, ...rest];
+    const manualKeys = existing.filter((key) => !keys.includes(key));
+    const olderWorkloads = isLeak ? await findLaterRestarts(context, path, manualKeys) : [];
+    return [{ ...first, left: [...first.left, ...left], olderWorkloads }, ...rest];
   } catch (error) {
     if (isKnownError(error, 'vault-missing'))
       return [{ left: stepsForMissingPath(context, { path, target }), isMissing: true }];

@@ -240,6 +240,8 @@ export interface BatchPlan {
   readonly leakedKeys?: readonly (LeakedPath & { readonly keys: readonly KeyName[] })[] | undefined;
   /** The values that would be rotated, but whose format isn't recorded, such as `token in media/sonarr`. */
   readonly unknownFormats: readonly string[];
+  /** The workloads that a leak's manual steps will restart, because their pods are older than an ExternalSecret's edit. */
+  readonly olderWorkloads: readonly string[];
 }
 
 /** Whether an item, stored or only selected, is a static role's password rather than keys of a KV path. */

@@ -70,6 +70,22 @@ describe('a connection string that may contain a password', () => {
     expect(await leaks()).toEqual([]);
   });
 
+  test('inherits the report when it is written, so that its old version is on the list and an undo warns', async () => {
+    const { harness, report } = openShop(keys);
+    await harness.ask(`secret leaked ${path} REDIS_PASSWORD --confirm`);
+    await setUrl(harness);
+    const { todo } = (await report(`secret todo ${path}`)).result;
+    expect(todo).toMatchObject([{ kind: 'leaked-versions', version: 2 }]);
+    expect(wordsOf(await harness.ask(`secret undo ${path} --version 2 --dry-run`))).toContain('leaked');
+  });
+
+  test('has a leak of its own until its new value is delivered', async () => {
+    const { harness, steps } = openShop(keys);
+    await harness.ask(`secret leaked ${path} REDIS_PASSWORD --confirm`);
+    await enterValue(harness, 'new', undefined, { path, key: 'REDIS_URL', flags: '--no-restart' });
+    expect(await steps()).toContain('REDIS_URL sync');
+  });
+
   test('without a leak, makes a sync and the status neutral, and leaves their exit code and upToDate', async () => {
     const { harness, report } = openShop(keys);
     await harness.ask(`secret rotate ${path} REDIS_PASSWORD`);
@@ -143,6 +159,14 @@ describe('a leak whose users the bot can’t see', () => {
     // Release 0.9.0 would leave the hold in place.
     harness.vault.store.entry(path).custom['chatelaine-leak-holds'] = hold;
     expect(await steps()).toContain('TOKEN sync');
+  });
+
+  test('isn’t offered for confirmation while the list has another step', async () => {
+    const { harness, steps } = openShop(['TOKEN'], []);
+    await harness.ask(`secret leaked ${path} --confirm`);
+    harness.vault.overwrite(path, { TOKEN: 'other' });
+    expect(wordsOf(await harness.ask(`secret sync ${path}`))).not.toContain('--unused');
+    expect(await steps()).toEqual(['TOKEN rotate']);
   });
 
   test('can’t be confirmed before it is replaced, or while its Secret lacks the replacement', async () => {

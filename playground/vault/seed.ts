@@ -9,6 +9,8 @@ export interface SeedSecret {
   readonly path: string;
   /** The secret's keys, each with the kind of value that the app typically uses. */
   readonly keys: Readonly<Record<string, 'hex' | 'password' | 'token' | 'key' | 'user'>>;
+  /** Fixed values for some of those keys. */
+  readonly values?: Readonly<Record<string, string>>;
   /** The newest version. Versions are dated three weeks apart. */
   readonly version: number;
   readonly custom?: Readonly<Record<string, string>>;
@@ -152,8 +154,10 @@ function timeOfVersion({ version }: SeedSecret, number: number, newest: number):
 }
 
 /** Generates the data of one version. */
-export function generateVersion({ keys }: SeedSecret): Readonly<Record<string, string>> {
-  return Object.fromEntries(Object.entries(keys).map(([name, kind]) => [name, generateValue(kind)]));
+export function generateVersion({ keys, values }: SeedSecret): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    Object.entries(keys).map(([name, kind]) => [name, values?.[name] ?? generateValue(kind)]),
+  );
 }
 
 /** Returns the `custom_metadata` of a secret whose newest version was written at `newest`. It may be empty. */

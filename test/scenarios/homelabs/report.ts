@@ -14,16 +14,24 @@ export function summarize({ fault, story: { homelab, app } }: Failure): string {
 }
 
 /** The manifests with every mistake, and what the bot said. */
-export function describeStory({ homelab, first, action, last, ending, presses }: Story): string {
+export function describeStory({ homelab, first, action, last, ending, presses, rounds }: Story): string {
   const { objects, vault } = contentsOf(homelab, 'after');
   return [
     ...objects.map((each) => `---\n${stringify(each, { aliasDuplicateObjects: false }).trimEnd()}`),
     ...Object.entries(vault).map(([path, values]) => `# kv/${path}: ${Object.keys(values).join(', ')}`),
     ...describeLook('After the mistakes', first),
-    ...(action ? ['\n== The action', ...[...action.questions, action.result].map(show)] : []),
+    ...(action
+      ? ['\n== The action', ...[...action.earlier, ...action.questions, action.result].map(show)]
+      : []),
     ...(last ? describeLook('After the actions and events', last) : []),
     ...ending.filter(({ text }) => text !== action?.result.text).map(show),
     ...presses.map(show),
+    ...rounds.flatMap(({ todo, holders, step, answers }) => [
+      `\n== Following the list: ${JSON.stringify(holders)}`,
+      show(todo),
+      `-- ${step ?? 'The end'}`,
+      ...answers.map(show),
+    ]),
   ].join('\n');
 }
 

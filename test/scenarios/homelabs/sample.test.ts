@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { generateHomelabs, namespaceOf } from './generate/generate.ts';
 import { parseApp } from './generate/variants.ts';
-import { judge } from './judge/judge.ts';
+import { judge, type Rule, rules } from './judge/judge.ts';
 import { summarize } from './report.ts';
 import type { Story } from './run/play.ts';
 
@@ -27,13 +27,29 @@ const found = [
   'wiki (reads: several paths, template: renamed, mistake: path typo, timing: after, action: leaked)',
   'komga (reads: several paths); mealie (reads: several paths, mistake: path typo, timing: after, action: rotate)',
   'komga (reads: extract, template: url, policy: deletion policy, takes: over 100 references, workload: no replicas, mistake: path typo, timing: after)',
-].map((line, at) => ({ namespace: namespaceOf(1000 + at), apps: line.split(';').map(parseApp) }));
+];
+
+/** A small sample rarely draws these, which each need several parts together. */
+const rare = [
+  'wiki (container: init, mistake: renamed key, timing: after); grafana (action: write in Vault)',
+  'wiki (takes: volume, action: leaked, files: read again, earlier: set); grafana (action: leaked, newValue: bad)',
+  'wiki (action: leaked, earlier: kv delete, report: the secret); grafana (action: leaked, earlier: set, issuer: vendor)',
+  'wiki (action: leaked, key: REDIS_PASSWORD); grafana (action: leaked, job: CronJob)',
+  'wiki (takes: envFrom, mistake: wrong target, timing: after, action: leaked); grafana (action: leaked, earlier: open undo)',
+  'wiki (template: own names, takes: envFrom, mistake: dropped key, timing: after, action: leaked, key: WEBHOOK_SECRET)',
+  'wiki (reads: extract, takes: envFrom, mistake: kv put, loss: ENCRYPTION_KEY, timing: after); grafana (takes: volume, mistake: wrong target)',
+];
+
+const chosen = [...found, ...rare].map((line, at) => ({
+  namespace: namespaceOf(1000 + at),
+  apps: line.split(';').map(parseApp),
+}));
 
 test('every rule holds for a fixed sample of generated apps', async () => {
   const stories: Story[] = [];
   const failures = await judge(
-    [...generateHomelabs(1, 90), ...found],
-    ['A', 'B', 'C', 'D', 'E', 'F'],
+    [...generateHomelabs(1, 75), ...chosen],
+    Object.keys(rules) as Rule[],
     (more) => stories.push(...more),
   );
   expect(failures.map(summarize)).toEqual([]);

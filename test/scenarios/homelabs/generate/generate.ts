@@ -1,7 +1,7 @@
 /** Draws homelabs from a seed. */
 
 import { seededRandom } from '../../../support/seeded-random.ts';
-import { type App, type Homelab, normalize, parts, variants } from './variants.ts';
+import { type App, type Homelab, normalize, parts, variants, weightsWithLeak } from './variants.ts';
 
 /** The apps of one homelab come from one row. No name contains another, so that a message can be searched for it. */
 const names = [
@@ -24,6 +24,8 @@ export function generateHomelab(seed: number, index: number): Homelab {
   const row = names[Math.floor(below(names.length))] ?? [];
   const apps = row.slice(0, 1 + Math.floor(below(row.length))).map((name) => {
     const shape = Object.fromEntries(parts.map((part) => [part, draw(variants[part])]));
+    if (shape.action === 'leaked')
+      for (const [part, weights] of Object.entries(weightsWithLeak)) shape[part] = draw(weights);
     return normalize({ name, ...shape } as App);
   });
   return { namespace: namespaceOf(index), apps };

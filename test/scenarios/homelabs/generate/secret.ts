@@ -1,5 +1,6 @@
 /** Builds an app's own ExternalSecret, with what it reads. */
 
+import { copyKeyOf, copyOf } from './copies.ts';
 import {
   type Contents,
   databaseStore,
@@ -9,7 +10,7 @@ import {
   vaultStore,
 } from './objects.ts';
 import { renamed, templateOf } from './template.ts';
-import { type App, variants } from './variants.ts';
+import type { App } from './variants.ts';
 
 export interface AppSecret extends Contents {
   /** The keys that the app expects in its Secret. */
@@ -63,9 +64,13 @@ const stores: Partial<Record<App['mistake'], object>> = {
 export function secretOf(namespace: string, app: App): AppSecret {
   const { name, mistake } = app;
   const settings = app.takes === 'over 100 references' ? 100 : 0;
+  const copyKey = copyKeyOf(app);
   const stored = [
     ...Array.from({ length: settings }, (_, at) => `SETTING_${at}`),
-    ...Object.keys(variants.key),
+    ...(copyKey === undefined ? [] : [app.key, copyKey]),
+    ...(app.loss === 'none' ? [] : [app.loss]),
+    'SESSION_SECRET',
+    'WEBHOOK_SECRET',
   ];
   const rewrite = rewrites[app.reads];
   const names = stored.map((key) =>
@@ -84,6 +89,10 @@ export function secretOf(namespace: string, app: App): AppSecret {
   });
   const [path, defaults] = [pathOf(namespace, app), defaultsOf(namespace)];
   const login = `${namespace}-${name}`;
+  const values = firstValues(
+    path,
+    mistake === 'kv put' ? stored.slice(0, -1).filter((key) => key !== app.loss) : stored,
+  );
   return {
     keys,
     objects: [
@@ -94,7 +103,7 @@ export function secretOf(namespace: string, app: App): AppSecret {
       ...(mistake === 'unlisted file' ? [] : [own]),
     ],
     vault: {
-      [path]: firstValues(path, mistake === 'kv put' ? stored.slice(0, -1) : stored),
+      [path]: { ...values, ...(copyKey && { [copyKey]: copyOf(app, values[app.key]) }) },
       ...(app.reads === 'several paths' && {
         [defaults]: firstValues(defaults, ['SESSION_SECRET', 'REGION']),
       }),
@@ -108,8 +117,9 @@ function readsOf(namespace: string, app: App, stored: readonly string[], lastNam
   const key = mistake === 'path typo' ? pathOf(namespace, app).slice(0, -1) : pathOf(namespace, app);
   // If there is a template, that renames the key.
   const renames = mistake === 'renamed key' && app.template === 'none';
+  const listed = mistake === 'dropped key' && app.template === 'none' ? stored.slice(0, -1) : stored;
   const properties = [
-    ...(reads === 'data' ? stored : []),
+    ...(reads === 'data' ? listed : []),
     ...(mistake === 'missing property' ? [absentKey] : []),
   ];
   const data = properties.map((property) => ({

@@ -75,21 +75,49 @@ export const variants = {
     'new key': 3,
     'renamed key': 2,
     'dropped key': 2,
-    'kv put': 1,
+    'kv put': 2,
     'consumed line': 2,
     'consumed template': 1,
     'mistyped key': 1,
   },
+  /** What the mistake `kv put` drops besides the last key. */
+  loss: { none: 1, ENCRYPTION_KEY: 1 },
   /** Whether the mistake is made before or after the pods start. */
   timing: { before: 1, after: 1 },
-  action: { none: 4, rotate: 3, set: 1, leaked: 1, 'write in Vault': 1 },
-  /** The key that the action changes. Mistakes concern the second. */
-  key: { SESSION_SECRET: 1, WEBHOOK_SECRET: 1 },
+  action: { none: 4, rotate: 3, set: 1, leaked: 4, 'write in Vault': 1 },
+  /** The key that the action changes. Mistakes concern the second. A path only has the third if it is chosen. */
+  key: { SESSION_SECRET: 2, WEBHOOK_SECRET: 3, REDIS_PASSWORD: 1 },
+  /** The key beside `REDIS_PASSWORD`. */
+  copy: { 'in the URL': 3, 'URL without it': 1, 'under another name': 1 },
   /** The app crashes on a bad value. */
   newValue: { good: 9, bad: 1 },
   /** The answer if the bot asks about a mounted file. No app really reads its files again. */
   files: { 'read once': 3, 'read again': 1 },
+  /** What the owner does just before reporting a leak. */
+  earlier: {
+    none: 8,
+    'kv delete': 2,
+    set: 2,
+    'write in Vault': 1,
+    'write without the key': 1,
+    'write without another key': 1,
+    'open undo': 2,
+  },
+  /** What the report names. */
+  report: { 'the key': 3, 'the secret': 2 },
+  /** Who has issued a leaked value. */
+  issuer: { nobody: 4, vendor: 1 },
+  /** Another pod with the Secret, which runs when a leak is reported, and until the owner waits for it. */
+  job: { none: 6, Job: 1, CronJob: 1 },
 } as const;
+
+/** A leak is hardest to close after a commit has taken the value away from pods that still run. */
+export const weightsWithLeak = {
+  mistake: { ...variants.mistake, none: 24, 'dropped key': 12, 'wrong target': 5 },
+  timing: { before: 1, after: 3 },
+  key: { ...variants.key, SESSION_SECRET: 1 },
+  takes: { ...variants.takes, envFrom: 9 },
+};
 
 export type Part = keyof typeof variants;
 
@@ -111,7 +139,7 @@ export const simplest = Object.fromEntries(
   parts.map((part) => [part, Object.keys(variants[part])[0]]),
 ) as Shape;
 
-const templateMistakes = new Set(['dropped key', 'consumed line', 'consumed template', 'mistyped key']);
+const templateMistakes = new Set(['consumed line', 'consumed template', 'mistyped key']);
 const takesEveryKey = new Set(['envFrom', 'envFrom with a prefix', 'volume']);
 const staysUp = new Set(['rolling', 'Recreate', 'StatefulSet', 'DaemonSet']);
 
@@ -124,14 +152,27 @@ export function serves({ workload }: Shape): boolean {
 export function normalize(app: App): App {
   const isImpossible =
     (templateMistakes.has(app.mistake) && app.template === 'none') ||
+    (app.mistake === 'dropped key' && app.template === 'none' && app.reads !== 'data') ||
     (app.mistake === 'new key' && takesEveryKey.has(app.takes));
   const mistake = isImpossible ? 'none' : app.mistake;
   const cannotScale = app.workload === 'DaemonSet' && app.event.startsWith('added pod');
+  const loss = mistake === 'kv put' && app.timing === 'after' ? app.loss : simplest.loss;
+  const hasOnlyOwnKeys =
+    !['several paths', 'second store'].includes(app.reads) &&
+    app.takes !== 'over 100 references' &&
+    app.key !== 'REDIS_PASSWORD' &&
+    loss === 'none' &&
+    app.sharing !== 'two Secrets' &&
+    ['none', 'backup'].includes(app.neighbour);
   return {
     ...app,
+    ...((app.action !== 'leaked' || !hasOnlyOwnKeys) && { report: simplest.report }),
     mistake,
+    loss,
     ...(mistake === 'none' && { timing: simplest.timing }),
     ...(app.action === 'none' && { key: simplest.key, newValue: simplest.newValue, files: simplest.files }),
+    ...((app.action === 'none' || app.key !== 'REDIS_PASSWORD') && { copy: simplest.copy }),
+    ...(app.action !== 'leaked' && { earlier: simplest.earlier, issuer: simplest.issuer, job: simplest.job }),
     ...((!serves(app) || cannotScale) && { event: simplest.event }),
     ...(!serves(app) && { newValue: simplest.newValue }),
   };

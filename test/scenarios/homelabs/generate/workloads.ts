@@ -73,6 +73,17 @@ export function workloadsOf(
   ];
 }
 
+export function jobNameOf({ name }: App): string {
+  return `${name}-job`;
+}
+
+/** The CronJob for the part `job`. Its reference is optional, so that no mistake keeps its pod from starting. */
+export function jobOf(namespace: string, app: App): Manifest {
+  const job: App = { ...app, workload: 'CronJob', container: 'main', restarts: 'by the bot' };
+  const pod = podOf(job, takes.envFrom(secretNameOf(app), [], { optional: true }), {});
+  return workloadOf(namespace, jobNameOf(app), { ...job, name: jobNameOf(app) }, pod);
+}
+
 function podOf(app: App, own: References, others: References): object {
   const image = `registry.example/${app.name}:1`;
   const isInit = app.container === 'init';

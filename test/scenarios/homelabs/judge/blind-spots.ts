@@ -1,6 +1,8 @@
 /** Where the bot can't know, so that the judge accepts silence. The manual has the same sentences. */
 
+import { suggestsCopy } from '../generate/copies.ts';
 import type { App } from '../generate/variants.ts';
+import type { Holder } from './holders.ts';
 import type { Lack, StaleContainer, Truth } from './truth.ts';
 
 /** Something that the judge would expect the bot to know. */
@@ -9,6 +11,8 @@ export interface Fact {
   readonly truth: Truth;
   readonly lack?: Lack;
   readonly stale?: StaleContainer;
+  /** Something that has a leaked value. */
+  readonly holder?: Holder;
   /** A key whose value a template leaves out. */
   readonly omitted?: string;
   /** A key that a command changes. */
@@ -34,6 +38,11 @@ function hasUnclearGap({ mistake, reads, template, takes }: App): boolean {
   return mistake !== 'consumed template' && (reads !== 'data' || isLongFile || template === 'url');
 }
 
+/** Nobody is asked about a write in Vault, and a leak trusts no answer. */
+function isAssumedToReread({ action, files }: App): boolean {
+  return action === 'write in Vault' || (files === 'read again' && action !== 'leaked');
+}
+
 export const blindSpots: readonly BlindSpot[] = [
   {
     sentence:
@@ -41,39 +50,43 @@ export const blindSpots: readonly BlindSpot[] = [
     hides: isNotGenerated,
   },
   {
-    sentence: 'A namespace where no ExternalSecret names a Vault path',
-    hides: ({ truth }) => !truth.namesPath,
+    sentence:
+      'A namespace where no ExternalSecret names a Vault path, unless an app there is down. Also a leak in a path that none names',
+    hides: ({ truth, holder }) => !(holder === undefined ? truth.namesPath : truth.readsPath),
   },
   {
-    sentence: "A Secret that no ExternalSecret makes, until a container's status names it",
+    sentence: "A Secret that no ExternalSecret makes, until a container's status names it or its app is down",
     hides: ({ lack, truth }) => lack?.isStuck === false && !truth.targets.includes(lack.secret),
   },
   {
     sentence: 'Keys that come from `find`, another store or another writer, until a pod is stuck on one',
-    hides: ({ lack, app }) =>
-      lack?.isStuck !== true && (app.reads === 'find' || (lack?.key !== undefined && hasUnnamedKeys(app))),
+    hides: ({ lack, app, holder }) =>
+      holder === undefined &&
+      lack?.isStuck !== true &&
+      (app.reads === 'find' || (lack?.key !== undefined && hasUnnamedKeys(app))),
   },
   {
     sentence:
-      'A key that a manifest has dropped or renamed, unless a workload requires it. Also a template line that Helm consumed in a URL or a long file, or for an extracted key in any file or under another name. A running pod may still have the old value.',
-    hides: ({ omitted, app, truth }) =>
+      'A key that a manifest has dropped or renamed, unless a workload requires it. Also a template line that Helm consumed in a URL or a long file, or for an extracted key in any file or under another name. A running pod may still have the old value. After a leak, the bot restarts such pods.',
+    hides: ({ omitted, app, truth, stale }) =>
       omitted !== undefined &&
+      (stale === undefined || app.action !== 'leaked') &&
       (hasUnclearGap(app) ||
         (['dropped key', 'renamed key'].includes(app.mistake) && truth.lacks.length === 0)),
   },
   {
     sentence:
       'Whether an app rereads a file, keeps its own copy, or can use the value, unless its readiness probe tests that',
-    hides: ({ stale, app }) => stale?.isUpdated === true && app.files === 'read again',
+    hides: ({ stale, app }) => stale?.isUpdated === true && isAssumedToReread(app),
   },
   {
-    sentence: "A CronJob's pods, and failures after the watch",
-    hides: ({ stale, app }) => stale !== undefined && app.workload === 'CronJob',
+    sentence: "A CronJob's pods, except after a leak or before a revocation, and failures after the watch",
+    hides: ({ stale, app }) => stale !== undefined && app.workload === 'CronJob' && app.action !== 'leaked',
   },
   {
     sentence:
-      'Pods that get the value through Helm values, Flux substitution, a ClusterGenerator, the `webhook` provider, a Vault Agent in an unsupported workload, or Reflector or kubernetes-replicator annotations that are only on the Secret',
-    hides: isNotGenerated,
+      "A copy in a key whose name doesn't suggest one, and pods that get the value through Helm values, Flux substitution, a ClusterGenerator, the `webhook` provider, a Vault Agent in an unsupported workload, or Reflector or kubernetes-replicator annotations that are only on the Secret",
+    hides: ({ stale, holder, app }) => (stale ?? holder)?.isInCopy === true && !suggestsCopy(app),
   },
   {
     sentence: 'Which of two paths supplies a key despite a `rewrite`. The bot asks you.',
@@ -86,6 +99,13 @@ export const blindSpots: readonly BlindSpot[] = [
   { sentence: 'A node whose clock is wrong', hides: isNotGenerated },
 ];
 
+/** The page about leaks has these in bold. */
+export const leakLimits: readonly BlindSpot[] = [
+  { sentence: 'You enter the leaked value again', hides: isNotGenerated },
+  { sentence: 'Terraform writes it back', hides: isNotGenerated },
+  { sentence: 'A workload stays on an orphaned Secret', hides: ({ holder }) => holder?.isOrphaned === true },
+];
+
 export function canKnow(fact: Fact): boolean {
-  return !blindSpots.some(({ hides }) => hides(fact));
+  return ![...blindSpots, ...leakLimits].some(({ hides }) => hides(fact));
 }

@@ -1,11 +1,13 @@
 /** Rules C to F, which judge an action, and the advice that a user gets. */
 
+import { suggestsCopy } from '../generate/copies.ts';
 import { secretNameOf } from '../generate/secret.ts';
 import type { App } from '../generate/variants.ts';
-import type { Message } from '../run/chat.ts';
+import { type Message, noAnswer } from '../run/chat.ts';
+import type { Round } from '../run/owner.ts';
 import type { Story } from '../run/play.ts';
 import { canKnow } from './blind-spots.ts';
-import { isAlarming, linesAbout, linesOf, namesSecret } from './text.ts';
+import { isAlarming, isRefusal, linesAbout, linesOf, mentions, namesSecret } from './text.ts';
 import type { Truth } from './truth.ts';
 import { isDormant, isHealthy, sharersOf } from './views.ts';
 
@@ -13,9 +15,9 @@ function found(faults: Readonly<Record<string, boolean>>): readonly string[] {
   return Object.keys(faults).filter((fault) => faults[fault]);
 }
 
-/** No button is refused, no advice names another app's Secret, and an undo is only advised if it would help. */
+/** Every button is answered, none is refused, no advice names another app's Secret, and an undo is only advised if it would help. */
 export function ruleC(story: Story): readonly string[] {
-  const { homelab, app, first, last = first, action, ending, presses } = story;
+  const { homelab, app, first, last = first, action, ending, presses, rounds } = story;
   const { namespace, apps } = homelab;
   const about = (message: Message): readonly string[] => linesAbout(message, namespace, app.name);
   const advice = [first, last].flatMap(({ alerts, todo, status }) => [
@@ -30,14 +32,24 @@ export function ruleC(story: Story): readonly string[] {
   const advisesUndo = [...results.flatMap(linesOf), ...about(last.todo)].some((line) =>
     line.includes('secret undo'),
   );
+  const hasLostKey = (app.mistake === 'kv put' && app.timing === 'after') || app.earlier.includes('without');
   const isLost = (line: string): boolean => /\blost\b/.test(line);
   const statusLines = linesOf(first.status);
   return found({
     'a button is refused': presses.some(isRefusal),
+    'a step of the to-do list is refused': rounds.some(
+      (round) => mentions(round.step ?? '', namespace, app.name) && isRefused(round),
+    ),
+    'a button or a command gets no answer': [
+      ...[first, last].flatMap(({ status, list, todo }) => [status, list, todo]),
+      ...(action ? [...action.earlier, action.result] : []),
+      ...presses,
+      ...rounds.flatMap(({ todo, answers }) => [todo, ...answers]),
+    ].some(({ text }) => text === noAnswer),
     'advice names another app’s Secret': advice.some((line) =>
       others.some((name) => namesSecret(line, name)),
     ),
-    'an undo is advised for a good value': advisesUndo && app.newValue === 'good',
+    'an undo is advised for a good value': advisesUndo && app.newValue === 'good' && !hasLostKey,
     'a mistyped path is called lost, without the right one':
       app.mistake === 'path typo' &&
       statusLines.some(isLost) &&
@@ -45,8 +57,15 @@ export function ruleC(story: Story): readonly string[] {
   });
 }
 
-function isRefusal({ text, state }: Message): boolean {
-  return state !== 'success' && (/^\W*Can’t /.test(text) || text.includes('Nothing was changed'));
+/** `status` refuses an ExternalSecret that only searches, which is enough for a diagnosis if it repeats the list's cause. */
+function isRefused({ todo, step, answers }: Round): boolean {
+  const causes = linesOf(todo)
+    .slice(1)
+    .map((line) => line.replace(/^[\s•]+/, ''))
+    .filter((line) => line.includes('/'));
+  const diagnoses = ({ text }: Message): boolean =>
+    step?.startsWith('Diagnose') === true && causes.some((each) => text.includes(each));
+  return answers.some((answer) => isRefusal(answer) && !diagnoses(answer));
 }
 
 /** No workload reads a key that was renamed under a dormant one, and a shared path's leak also depends on the neighbour, which the result must name. */
@@ -59,11 +78,20 @@ function mayLeaveLeakOpen(story: Story): boolean {
   return app.action === 'leaked' && (app.mistake === 'renamed key' || blamesNeighbour);
 }
 
+/** Whether the change leaves a step to a person, which rules E and G judge. */
+function needsPerson(app: App): boolean {
+  const isIntact = ['none', 'set', 'write in Vault'].includes(app.earlier);
+  // The report also covers the value that the app's own path overrides. No pod takes that, so a person confirms it.
+  const isOverridden =
+    app.action === 'leaked' && app.reads === 'several paths' && app.key === 'SESSION_SECRET';
+  return isOverridden || suggestsCopy(app) || app.issuer === 'vendor' || app.job !== 'none' || !isIntact;
+}
+
 /** Changing a healthy app's key is green, and asks nothing about the manifests, except about a mounted file. */
 export function ruleD(story: Story): readonly string[] {
   const { app, first, last, action, ending } = story;
   if (action === undefined || app.newValue === 'bad' || !isHealthy(app, first.truth)) return [];
-  if (!canKnow({ app, truth: first.truth, written: app.key })) return [];
+  if (needsPerson(app) || !canKnow({ app, truth: first.truth, written: app.key })) return [];
   const { questions, result } = action;
   const isGreen = result.state === 'success';
   // The other store may have the leaked value, so a person closes that leak.
@@ -111,7 +139,7 @@ export function ruleE({ app, first, last, action, ending }: Story): readonly str
     isStuck: false,
   } as const;
   const lacks = truth.lacks.length > 0 ? truth.lacks : [own];
-  if (!lacks.some((lack) => canKnow({ app, truth, lack }))) return [];
+  if (truth.isServing && !lacks.some((lack) => canKnow({ app, truth, lack }))) return [];
   const omitted = isOmitted(app, truth) ? app.key : undefined;
   return found({
     [`${app.action} is green, and a container has the old value`]: truth.stale.some(
@@ -138,7 +166,8 @@ export function ruleF({ app, first, action }: Story): readonly string[] {
   // The preview of a leak has no colour, so it warns by naming the key.
   const warns = (question: Message): boolean =>
     isAlarming(question) ||
-    truth.lacks.some(({ key }) => key !== undefined && question.text.includes(`needs ${key}`));
+    action?.truth.lacks.some(({ key }) => key !== undefined && question.text.includes(`needs ${key}`)) ===
+      true;
   if (action === undefined || app.newValue === 'bad' || action.questions.some(warns)) return [];
   const isForeseeable = truth.lacks.length === 0 || truth.lacks.some((lack) => canKnow({ app, truth, lack }));
   return found({

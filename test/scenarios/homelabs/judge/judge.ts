@@ -4,9 +4,10 @@ import pLimit from 'p-limit';
 import type { Homelab } from '../generate/variants.ts';
 import { play, type Story } from '../run/play.ts';
 import { ruleC, ruleD, ruleE, ruleF } from './changes.ts';
+import { ruleG } from './leaks.ts';
 import { ruleA, ruleB } from './views.ts';
 
-export const rules = { A: ruleA, B: ruleB, C: ruleC, D: ruleD, E: ruleE, F: ruleF };
+export const rules = { A: ruleA, B: ruleB, C: ruleC, D: ruleD, E: ruleE, F: ruleF, G: ruleG };
 
 export type Rule = keyof typeof rules;
 
@@ -29,7 +30,7 @@ export async function judge(
 ): Promise<readonly Failure[]> {
   const batches = Map.groupBy(homelabs, (_, at) => Math.floor(at / homelabsPerBot)).values();
   const failures = await pLimit(botsAtOnce).map([...batches], async (batch) => {
-    const stories = await play(batch, chosen.includes('C'));
+    const stories = await play(batch);
     onProgress(stories);
     return stories.flatMap((story) =>
       chosen.flatMap((rule) =>

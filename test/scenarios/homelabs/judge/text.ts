@@ -1,5 +1,6 @@
 /** Finds what a view says about one app, by the names in it rather than by its wording. */
 
+import { otherNamespaceOf } from '../generate/secret.ts';
 import type { Message } from '../run/chat.ts';
 
 /** The lines that a user reads without opening the details, the table of `list` or Home's latest changes. */
@@ -13,6 +14,11 @@ export function linesAbout(message: Message, namespace: string, app: string): re
   return linesOf(message).filter((line) => line.includes(`${namespace}/${app}`));
 }
 
+/** Also finds an ExternalSecret that is in the wrong namespace. */
+export function mentions(text: string, namespace: string, app: string): boolean {
+  return [namespace, otherNamespaceOf(namespace)].some((each) => text.includes(`${each}/${app}`));
+}
+
 /** Whether the app's row in `list` is marked as needing attention. */
 export function isMarked(list: Message, namespace: string, app: string): boolean {
   return list.text.includes(`${namespace}/${app} !`);
@@ -20,6 +26,15 @@ export function isMarked(list: Message, namespace: string, app: string): boolean
 
 export function isAlarming({ state }: Message): boolean {
   return state === 'warning' || state === 'failure';
+}
+
+export function isRefusal({ text, state }: Message): boolean {
+  return state !== 'success' && (/^\W*Can’t (?!tell)/.test(text) || text.includes('Nothing was changed'));
+}
+
+/** Whether the to-do list has no item, and nothing to press. */
+export function isEmpty({ text, buttons }: Message): boolean {
+  return !/^.*\d+ items? needs? attention/.test(text) && buttons.every((each) => each === 'Details');
 }
 
 export function namesSecret(line: string, name: string): boolean {

@@ -2,8 +2,9 @@
 
 import type { KubeObject } from '../../../../playground/kubernetes/api/kube-object.ts';
 import type { KubernetesStandIn } from '../../../../playground/kubernetes/stand-in.ts';
+import { withoutCopies } from '../generate/copies.ts';
 import { vaultStore } from '../generate/objects.ts';
-import { pathOf, secretNameOf } from '../generate/secret.ts';
+import { otherNamespaceOf, pathOf, secretNameOf } from '../generate/secret.ts';
 import type { App } from '../generate/variants.ts';
 import { workloadNamesOf } from '../generate/workloads.ts';
 import type { Mocks } from '../run/world.ts';
@@ -26,6 +27,8 @@ export interface Truth {
   readonly targets: readonly string[];
   /** Whether one of them names a path in Vault, through the right store. */
   readonly namesPath: boolean;
+  /** Whether an ExternalSecret names the app's own path, through the right store. */
+  readonly readsPath: boolean;
   /** Leaves out the workloads that start no pods. */
   readonly lacks: readonly Lack[];
   /** The keys of the app's path whose newest value isn't in its Secret. */
@@ -44,6 +47,8 @@ export interface StaleContainer {
   readonly keys: readonly string[];
   /** Whether the kubelet has since updated the files that had those values. */
   readonly isUpdated: boolean;
+  /** Whether it only has them as part of another key's value. */
+  readonly isInCopy: boolean;
 }
 
 const kinds = ['Deployment', 'StatefulSet', 'DaemonSet', 'CronJob'];
@@ -80,6 +85,9 @@ export function readTruth(
       .objects('ExternalSecret', namespace)
       .map(({ spec, metadata }) => spec.target?.name ?? metadata.name),
     namesPath: kubernetes.objects('ExternalSecret', namespace).some(namesPath),
+    readsPath: [namespace, otherNamespaceOf(namespace)]
+      .flatMap((each) => kubernetes.objects('ExternalSecret', each))
+      .some((each) => isForVault(each) && JSON.stringify(each.spec).includes(`"${pathOf(namespace, app)}"`)),
     lacks: active.flatMap((each) => lacksOf(kubernetes, each, podsOf(each))),
     undelivered: Object.keys(newest).filter((key) => !content.some((each) => each.includes(newest[key]))),
     isServing: active.every((each) => each.kind === 'CronJob' || podsOf(each).some(isReady)),
@@ -88,12 +96,16 @@ export function readTruth(
   };
 }
 
-function namesPath({ spec: { secretStoreRef, data = [], dataFrom = [] } }: KubeObject): boolean {
-  const isVault = secretStoreRef.name === vaultStore.name && secretStoreRef.kind === vaultStore.kind;
-  return isVault && (data.length > 0 || dataFrom.some(({ extract }) => extract !== undefined));
+function isForVault({ spec: { secretStoreRef } }: KubeObject): boolean {
+  return secretStoreRef.name === vaultStore.name && secretStoreRef.kind === vaultStore.kind;
 }
 
-function isReady({ status }: KubeObject): boolean {
+function namesPath(source: KubeObject): boolean {
+  const { data = [], dataFrom = [] } = source.spec;
+  return isForVault(source) && (data.length > 0 || dataFrom.some(({ extract }) => extract !== undefined));
+}
+
+export function isReady({ status }: KubeObject): boolean {
   return status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True') === true;
 }
 
@@ -104,17 +116,17 @@ function staleIn(
   replaced: readonly [string, unknown][],
 ): readonly StaleContainer[] {
   const containers = kubernetes.containersOf(`${namespace}/${workload}`);
-  const keysIn = (...all: readonly object[]): string[] => {
-    const text = all.flatMap((each) => Object.values(each)).join('\n');
-    return replaced.filter(([, value]) => text.includes(String(value))).map(([key]) => key);
-  };
+  const textOf = (...all: readonly object[]): string => all.flatMap((each) => Object.values(each)).join('\n');
+  const keysIn = (text: string): string[] =>
+    replaced.filter(([, value]) => text.includes(String(value))).map(([key]) => key);
   return containers
     .filter(({ pod }) => containers.some((each) => each.pod === pod && each.isRunning))
     .map(({ isRunning, variables, files, filesAtStart }) => ({
       workload,
       isRunning,
-      keys: keysIn(variables, filesAtStart),
-      isUpdated: keysIn(variables, files).length === 0,
+      keys: keysIn(textOf(variables, filesAtStart)),
+      isUpdated: keysIn(withoutCopies(textOf(variables, files))).length === 0,
+      isInCopy: keysIn(withoutCopies(textOf(variables, filesAtStart))).length === 0,
     }))
     .filter(({ keys }) => keys.length > 0);
 }

@@ -2,6 +2,7 @@
 
 import { secretNameOf, wrongStore } from '../generate/secret.ts';
 import { type App, serves } from '../generate/variants.ts';
+import type { Message } from '../run/chat.ts';
 import type { Look, Story } from '../run/play.ts';
 import { canKnow } from './blind-spots.ts';
 import { isAlarming, isMarked, linesAbout, linesOf, namesSecret } from './text.ts';
@@ -29,7 +30,10 @@ function looksOf({ first, last }: Story): readonly Look[] {
 export function ruleA(story: Story): readonly string[] {
   const { app, homelab, ending } = story;
   // What a result that isn't green leaves behind is part of that result, which rule D judges.
-  const looks = ending.some(({ state }) => state !== 'success') ? [story.first] : looksOf(story);
+  const looks =
+    app.earlier.includes('without') || ending.some(({ state }) => state !== 'success')
+      ? [story.first]
+      : looksOf(story);
   return looks.flatMap((look) => {
     const { truth, status, list, todo, home, alerts } = look;
     if (!isHealthy(app, truth) || truth.stale.length > 0) return [];
@@ -39,7 +43,10 @@ export function ruleA(story: Story): readonly string[] {
       );
     return Object.entries({
       'it has an alert': alerts.some(names),
-      'status is orange': isAlarming(status) && !blamesNeighbour(story, look),
+      'status is orange':
+        isAlarming(status) &&
+        !blamesNeighbour(story, look) &&
+        !(sharesLeak(story, look) && linesOf(status)[0].includes('leaked')),
       'list marks it':
         names(list) || (isMarked(list, homelab.namespace, app.name) && !sharesChange(story, look)),
       'todo has an item': names(todo),
@@ -114,9 +121,9 @@ function causeOf(app: App, truth: Truth, namespace: string): Cause | undefined {
 /** If a pod can't start, or couldn't start again, for want of a key or a Secret, every view names the same cause. */
 export function ruleB(story: Story): readonly string[] {
   const { app, homelab } = story;
-  return looksOf(story).flatMap((look) => {
+  const faults = looksOf(story).flatMap((look) => {
     const cause = causeOf(app, look.truth, homelab.namespace);
-    if (cause === undefined) return oldPodFaults(story, look);
+    if (cause === undefined) return [...oldPodFaults(story, look), ...downFaults(story, look)];
     const about = (message) => linesAbout(message, homelab.namespace, app.name);
     // A failing sync is its own cause, so a mark in the table says enough.
     const mark = isMarked(look.list, homelab.namespace, app.name) ? [`${homelab.namespace}/${app.name}`] : [];
@@ -126,28 +133,62 @@ export function ruleB(story: Story): readonly string[] {
       todo: about(look.todo),
       Home: about(look.home),
     });
-    const cannotTell = look.status.state === 'info' && !canKnow({ app, truth: look.truth });
-    // `list` shows only its first few items, and counts the others. An app without a secret has no row to mark.
-    const isCounted =
-      (mark.length > 0 || look.truth.externalSecret === 'absent') && /^ +And \d+ more/m.test(look.list.text);
+    const cannotTell =
+      look.truth.isServing && look.status.state === 'info' && !canKnow({ app, truth: look.truth });
     const judged = views.filter(
-      ([view]) => !(view === 'status' && cannotTell) && !(view === 'list' && isCounted),
+      ([view]) =>
+        !(view === 'status' && cannotTell) && !(view === 'list' && isCounted(look, homelab.namespace, app)),
     );
     const silent = cause.names
       .map((names) => judged.filter(([, lines]) => !lines.some(names)).map(([view]) => view))
       .reduce((fewest, each) => (each.length < fewest.length ? each : fewest));
     return silent.length === 0 ? [] : [`${cause.kind} isn't named by ${silent.join(', ')}`];
   });
+  return [...faults, ...lossFaults(story)];
 }
 
-/** Where `status` knows that pods missed a change in Vault, the other views offer a sync. */
+/** If a sync has carried away an encryption key, every view names it. A later change may end that warning. */
+function lossFaults({ app, homelab, first }: Story): readonly string[] {
+  const { truth, status, list, todo, home } = first;
+  if (app.loss === 'none' || truth.externalSecret !== 'ready' || !truth.readsPath) return [];
+  const silent = Object.entries({ status, list, todo, Home: home })
+    .filter(([, { text }]) => !text.includes(app.loss))
+    .filter(([view]) => !(view === 'list' && isCounted(first, homelab.namespace, app)))
+    .map(([view]) => view);
+  return silent.length === 0 ? [] : [`a lost encryption key isn't named by ${silent.join(', ')}`];
+}
+
+/** `list` shows only its first few items, and counts the others. An app without a secret or a store has no row to mark. */
+function isCounted({ truth, list }: Look, namespace: string, { name, mistake }: App): boolean {
+  return (
+    (isMarked(list, namespace, name) || truth.externalSecret === 'absent' || mistake.startsWith('store')) &&
+    /^ +And \d+ more/m.test(list.text)
+  );
+}
+
+/** No blind spot excuses a calm view of an app that is down for want of a key or a Secret. It may say that it can't tell. */
+function downFaults({ app, homelab }: Story, { truth, status, list, todo, home }: Look): readonly string[] {
+  if (truth.isServing || truth.lacks.length === 0) return [];
+  const isSilent = (view: Message): boolean =>
+    linesAbout(view, homelab.namespace, app.name).length === 0 && !/can’t tell/i.test(view.text);
+  const calm = Object.entries({
+    status: status.state === 'success',
+    list: isSilent(list) && !isMarked(list, homelab.namespace, app.name),
+    todo: isSilent(todo),
+    Home: isSilent(home),
+  }).flatMap(([view, isCalm]) => (isCalm ? view : []));
+  return calm.length === 0 ? [] : [`an app that is down looks well in ${calm.join(', ')}`];
+}
+
+/** If pods missed a change in Vault, `status` isn't green, and the other views offer a sync. */
 function oldPodFaults({ app }: Story, { truth, status, list, todo, home }: Look): readonly string[] {
   const isOld =
     app.action === 'write in Vault' &&
     serves(app) &&
     isHealthy(app, truth) &&
     truth.stale.some((stale) => canKnow({ app, truth, stale }));
-  if (!isOld || !isAlarming(status)) return [];
+  if (!isOld) return [];
+  if (status.state === 'success') return ['status is green, and a container has the old value'];
   const silent = Object.entries({ list, todo, Home: home }).filter(([, { text }]) => !text.includes('[Sync'));
   return silent.length === 0 ? [] : [`old pods get no Sync in ${silent.map(([view]) => view).join(', ')}`];
 }

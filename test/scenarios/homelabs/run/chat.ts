@@ -19,6 +19,8 @@ export interface Message {
 /** Longer than every limit of the bot together. */
 const answerSeconds = 300;
 
+export const noAnswer = '(no answer)';
+
 /** Views take turns, because the fast clock shortens the timeouts of requests, which a burst would queue up. */
 export const readView: LimitFunction = pLimit(4);
 
@@ -26,14 +28,18 @@ export class Chat {
   readonly #slack: SlackStandIn;
   readonly #user: string;
   readonly #channel: string;
+  readonly #about: string;
 
-  constructor(slack: SlackStandIn, user: string, channel: string) {
-    [this.#slack, this.#user, this.#channel] = [slack, user, channel];
+  /** In a channel that others share, a public message only counts if its title has the text `about`. */
+  constructor(slack: SlackStandIn, user: string, channel: string, about = '') {
+    [this.#slack, this.#user, this.#channel, this.#about] = [slack, user, channel, about];
   }
 
   /** The bot's messages as they are now, oldest first. */
   entries(): readonly Entry[] {
-    return this.#slack.conversation(this.#user, this.#channel).filter(({ fromApp }) => fromApp);
+    return this.#slack
+      .conversation(this.#user, this.#channel)
+      .filter(({ fromApp, ephemeral, text }) => fromApp && (ephemeral || text.includes(this.#about)));
   }
 
   read(origin: string, entry: Entry): Message {
@@ -61,23 +67,27 @@ export class Chat {
 
   press({ entry, origin }: Message, label: string): Promise<Message> {
     const slack = this.#slack;
-    return this.answerTo(`[${label}] of ${origin}`, () => press({ slack }, entry, label, this.#user));
+    return this.answerTo(`[${label}] of ${origin}`, () => press({ slack }, entry, label, this.#user), entry);
   }
 
-  /** Returns the last message that `act` posts or edits, once the bot has finished or waits for a person. */
-  async answerTo(origin: string, act: () => unknown): Promise<Message> {
+  /** Returns the last message that `act` posts, or else the edited `pressed`, once the bot has finished or waits for a person. */
+  async answerTo(origin: string, act: () => unknown, pressed?: Entry): Promise<Message> {
     const before = new Map(this.entries().map(({ ts, version }) => [ts, version]));
     const formBefore = this.#slack.modal(this.#user)?.id;
     await act();
     const answer = await within(answerSeconds, (): Message | undefined => {
       const form = this.#slack.modal(this.#user);
-      if (form !== undefined && form.id !== formBefore)
+      if (form !== undefined && form.id !== formBefore) {
+        this.#slack.closeView(this.#user);
         return { origin, state: 'waiting', text: formText({ slack: this.#slack }, form), buttons: [] };
-      const changed = this.entries().filter(({ ts, version }) => before.get(ts) !== version);
+      }
+      const changed = this.entries().filter(
+        ({ ts, version }) => !before.has(ts) || (ts === pressed?.ts && before.get(ts) !== version),
+      );
       const last = changed.findLast((entry) => !isReceipt(entry) && entry.threadTs === undefined);
       return last && !changed.some(isBusy) ? this.read(origin, last) : undefined;
     });
-    return answer ?? { origin, state: 'warning', text: '(no answer)', buttons: [] };
+    return answer ?? { origin, state: 'warning', text: noAnswer, buttons: [] };
   }
 
   async openHome(): Promise<Message> {
@@ -97,6 +107,12 @@ function isReceipt({ text }: Entry): boolean {
   return /^\W*You (confirmed|chose|answered)/.test(text);
 }
 
+/** A request that waits for a person's write, such as an undo without the worker, is also shown as working. */
+export const awaitedWrite = /waiting for (?:someone to write|a new version of) kv\/([\w/-]+)/;
+
 function isBusy(entry: Entry): boolean {
-  return stateOf(entry.text) === 'working' && !JSON.stringify(entry.blocks).includes('waiting for someone');
+  return (
+    stateOf(entry.text) === 'working' &&
+    !/waiting for (someone|a new version)/.test(JSON.stringify(entry.blocks))
+  );
 }

@@ -3,10 +3,11 @@
 import { pathOf } from '../generate/secret.ts';
 import type { App, Homelab } from '../generate/variants.ts';
 import { readTruth, type Truth } from '../judge/truth.ts';
-import { act, type Conversation } from './actions.ts';
+import { type Action, Actor } from './actions.ts';
 import { Chat, type Message, readView } from './chat.ts';
 import { makeMistakes, refresh, runCronJobs, settle, startApps } from './deploy.ts';
 import { startEvent } from './events.ts';
+import { Owner, type Round } from './owner.ts';
 import { passSeconds } from './time.ts';
 import { alertsChannel, channelOf, type Mocks, startWorld, userOf } from './world.ts';
 
@@ -28,37 +29,35 @@ export interface Story {
   readonly app: App;
   /** After the mistakes. */
   readonly first: Look;
-  readonly action: (Conversation & { readonly truth: Truth }) | undefined;
+  readonly action: (Action & { readonly truth: Truth }) | undefined;
   /** After the actions and events. Undefined if the homelab has none. */
   readonly last: Look | undefined;
   /** The action's result as it is at the end, and the replies in its thread. */
   readonly ending: readonly Message[];
   /** The answers to the buttons of its last status, result and alerts. */
   readonly presses: readonly Message[];
+  /** How the owner then followed the to-do list. Empty if the homelab has no leak. */
+  readonly rounds: readonly Round[];
 }
 
 /** Longer than the grace periods of a pod that can't start, and of an alert. */
 const graceSeconds = 25;
 
-export async function play(homelabs: readonly Homelab[], pressesButtons: boolean): Promise<readonly Story[]> {
+export async function play(homelabs: readonly Homelab[]): Promise<readonly Story[]> {
   const world = await startWorld(homelabs);
   try {
     const players = homelabs.map((homelab) => homelab.apps.map((app) => new Player(world, homelab, app)));
     await startApps(world, homelabs);
     await world.startBot();
     for (const homelab of homelabs) makeMistakes(world, homelab);
-    const stories = await Promise.all(players.map((each) => playHomelab(world, each, pressesButtons)));
+    const stories = await Promise.all(players.map((each) => playHomelab(world, each)));
     return stories.flat();
   } finally {
     await world.close();
   }
 }
 
-async function playHomelab(
-  mocks: Mocks,
-  players: readonly Player[],
-  pressesButtons: boolean,
-): Promise<Story[]> {
+async function playHomelab(mocks: Mocks, players: readonly Player[]): Promise<Story[]> {
   const { homelab } = players[0];
   const { namespace, apps } = homelab;
   const dropped = apps.filter(({ mistake, timing }) => mistake === 'kv put' && timing === 'after');
@@ -67,6 +66,7 @@ async function playHomelab(
   await passSeconds(graceSeconds);
   const first = await lookAtAll(players);
   const actions = await Promise.all(players.map((each) => each.act()));
+  await Promise.all(players.map(({ actor }) => actor.finishUndo()));
   const hasChanged = apps.some(({ action, event }) => action !== 'none' || event !== 'none');
   if (hasChanged) await playEvents(mocks, homelab);
   const last = hasChanged ? await lookAtAll(players) : [];
@@ -82,14 +82,17 @@ async function playHomelab(
       presses: [],
     };
   });
-  if (!pressesButtons) return stories;
   for (const [at, story] of stories.entries()) story.presses = await players[at].pressButtons(story);
-  return stories;
+  const leaks = stories.filter(({ app }) => app.action === 'leaked');
+  const leaked = new Map(leaks.map(({ app, action }) => [app, action?.oldValues ?? []]));
+  const rounds = leaks.length === 0 ? [] : await new Owner(mocks, players[0].chat, homelab, leaked).follow();
+  return stories.map((story) => ({ ...story, rounds }));
 }
 
-async function playEvents(mocks: Mocks, { namespace, apps }: Homelab): Promise<void> {
+async function playEvents(mocks: Mocks, homelab: Homelab): Promise<void> {
+  const { namespace, apps } = homelab;
   await settle(mocks);
-  runCronJobs(mocks, namespace);
+  runCronJobs(mocks, homelab);
   const ends = apps.map((app) => startEvent(mocks.kubernetes, namespace, app));
   const isDelayed = apps.some(({ event }) => event.startsWith('slow'));
   if (isDelayed) await passSeconds(graceSeconds);
@@ -107,27 +110,27 @@ async function lookAtAll(players: readonly Player[]): Promise<readonly Look[]> {
 class Player {
   readonly homelab: Homelab;
   readonly app: App;
+  readonly chat: Chat;
+  readonly actor: Actor;
   readonly #mocks: Mocks;
-  readonly #chat: Chat;
   readonly #alerts: Chat;
   readonly #firstValues: Readonly<Record<string, unknown>>;
 
   constructor(mocks: Mocks, homelab: Homelab, app: App) {
     const { namespace } = homelab;
     [this.#mocks, this.homelab, this.app] = [mocks, homelab, app];
-    this.#chat = new Chat(mocks.slack, userOf(namespace), channelOf(namespace, app.name));
-    this.#alerts = new Chat(mocks.slack, userOf(namespace), alertsChannel);
+    this.chat = new Chat(mocks.slack, userOf(namespace), channelOf(namespace, app.name));
+    this.#alerts = new Chat(mocks.slack, userOf(namespace), alertsChannel, namespace);
+    this.actor = new Actor(mocks, this.chat, namespace, app);
     this.#firstValues = mocks.vault.read(pathOf(namespace, app))?.data ?? {};
   }
 
   async readNamespace(): Promise<Omit<Look, 'truth' | 'status'>> {
     const { namespace } = this.homelab;
-    const list = await readView(() => this.#chat.ask(`list ${namespace}`));
-    const todo = await readView(() => this.#chat.ask(`todo ${namespace}`));
-    const home = await readView(() => this.#chat.openHome());
-    const own = this.#alerts
-      .entries()
-      .filter(({ text, ephemeral }) => !ephemeral && text.includes(namespace));
+    const list = await readView(() => this.chat.ask(`list ${namespace}`));
+    const todo = await readView(() => this.chat.ask(`todo ${namespace}`));
+    const home = await readView(() => this.chat.openHome());
+    const own = this.#alerts.entries().filter(({ ephemeral }) => !ephemeral);
     return { list, todo, home, alerts: own.map((entry) => this.#alerts.read('an alert', entry)) };
   }
 
@@ -138,28 +141,30 @@ class Player {
     return {
       truth,
       status: await readView(() =>
-        this.#chat.ask(`status ${this.homelab.namespace}/${missing ?? this.app.name}`),
+        this.chat.ask(`status ${this.homelab.namespace}/${missing ?? this.app.name}`),
       ),
     };
   }
 
   async act(): Promise<Story['action']> {
-    const conversation = await act(this.#mocks, this.#chat, this.homelab.namespace, this.app);
+    const conversation = await this.actor.act();
     return conversation && { ...conversation, truth: this.#readTruth() };
   }
 
   endingOf(result: Message | undefined): readonly Message[] {
     if (result?.entry === undefined) return [];
-    const replies = this.#chat.entries().filter(({ threadTs }) => threadTs === result.entry?.ts);
-    return [this.#chat.reread(result), ...replies.map((each) => this.#chat.read('a reply', each))];
+    const replies = this.chat.entries().filter(({ threadTs }) => threadTs === result.entry?.ts);
+    return [this.chat.reread(result), ...replies.map((each) => this.chat.read('a reply', each))];
   }
 
   /** A button that changes something outdates the others, so only the first of those is pressed. */
   async pressButtons({ first, last = first, ending }: Story): Promise<readonly Message[]> {
     const own = new RegExp(`${this.homelab.namespace}/${this.app.name}(?!\\S*-backup)`);
+    // An alert from before the deletion may offer what has since become impossible.
+    const alerts = this.app.earlier === 'kv delete' ? [] : last.alerts;
     const offers = [
-      ...last.alerts.filter(({ text }) => own.test(text.split('\n')[0])).map((each) => [this.#alerts, each]),
-      ...[...ending.slice(0, 1), last.status].map((each) => [this.#chat, each]),
+      ...alerts.filter(({ text }) => own.test(text.split('\n')[0])).map((each) => [this.#alerts, each]),
+      ...[...ending.slice(0, 1), last.status].map((each) => [this.chat, each]),
     ].flatMap(([chat, message]) => message.buttons.map((label) => ({ chat, message, label })));
     const change = offers
       // Nothing is repaired here, so a sync that the message offers for after the repair has to wait.

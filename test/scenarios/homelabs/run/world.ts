@@ -4,6 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { signingKeys, usualConfiguration } from '../../../../playground/configuration.ts';
+import type { Values } from '../../../../playground/kubernetes/pods/behavior.ts';
 import { type KubernetesStandIn, startKubernetes } from '../../../../playground/kubernetes/stand-in.ts';
 import { app, channels, people, homelab as workspace } from '../../../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../../../playground/slack/stand-in.ts';
@@ -16,14 +17,17 @@ import { fastClock, simulateDeadlines } from '../../../support/fast-clock.ts';
 import { waitFor } from '../../../support/until.ts';
 import { contentsOf } from '../generate/contents.ts';
 import { databaseStore, vaultStore } from '../generate/objects.ts';
-import { otherNamespaceOf } from '../generate/secret.ts';
-import type { Homelab } from '../generate/variants.ts';
+import { otherNamespaceOf, pathOf } from '../generate/secret.ts';
+import { type Homelab, variants } from '../generate/variants.ts';
+import { post } from './by-hand.ts';
 import { clock } from './time.ts';
 
 export interface Mocks {
   readonly kubernetes: KubernetesStandIn;
   readonly vault: VaultStandIn;
   readonly slack: SlackStandIn;
+  /** What each version of a path had when it was written, oldest first. */
+  historyOf(path: string): readonly Values[];
 }
 
 export interface World extends Mocks {
@@ -32,6 +36,9 @@ export interface World extends Mocks {
 }
 
 export const alertsChannel = channels.platform;
+
+/** More than an owner needs for one leak, so that the daily limit never stops them. */
+const rotationsPerDay = 12;
 
 const server = 'http://vault.security.svc:8200';
 
@@ -52,6 +59,12 @@ export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
     replicas: 1,
     seed: vaultSeedOf(homelabs),
     reviewToken: async (jwt) => accountOf(kubernetes, jwt),
+  });
+  await post({ vault }, 'config', { max_versions: 2 * rotationsPerDay });
+  const history = new Map(vault.list().map((path) => [path, [vault.read(path)?.data as Values]]));
+  vault.onChange(({ path, what }) => {
+    if (what === 'written')
+      history.set(path, [...(history.get(path) ?? []), vault.read(path)?.data as Values]);
   });
   const kubernetes: KubernetesStandIn = await startKubernetes({
     now: () => new Date(clock.now()),
@@ -80,7 +93,14 @@ export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
     })),
     groups: { 'platform-admins': [people.admin] },
     alerts: { channel: alertsChannel, failingSeconds: 6, pollSeconds: 2 },
-    limits: { pauseSeconds: 0, syncSeconds: 30, rolloutSeconds: 40, settleSeconds: 3, watchSeconds: 60 },
+    limits: {
+      rotationsPerDay,
+      pauseSeconds: 0,
+      syncSeconds: 30,
+      rolloutSeconds: 40,
+      settleSeconds: 3,
+      watchSeconds: 60,
+    },
     operations: { leaseSeconds: 120 },
   };
   const env = { SLACK_BOT_TOKEN: app.botToken, SLACK_APP_TOKEN: app.appToken, ...signingKeys };
@@ -89,6 +109,7 @@ export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
     vault,
     kubernetes,
     slack,
+    historyOf: (path) => history.get(path) ?? [],
     async startBot() {
       const settings = { configuration, env, config: join(folder, 'chatelaine.yaml') };
       bot = await startReplicaOf(settings, { clock, editsPerMinute: 200 });
@@ -121,20 +142,27 @@ const stores = Object.entries(providers).map(([name, provider]) => ({
   spec: { provider },
 }));
 
-/** The mock draws the values, and dates them some days back. */
+/** The mock dates the values some days back. */
 function vaultSeedOf(homelabs: readonly Homelab[]): VaultSeed {
   return homelabs.flatMap((homelab) =>
     Object.entries(contentsOf(homelab, 'before').vault).map(([path, values]) => ({
       path,
       version: 1,
       keys: Object.fromEntries(Object.keys(values).map((key) => [key, 'hex' as const])),
+      values,
       custom: {
         'chatelaine-locations': Object.keys(values)
-          .filter((key) => key.endsWith('_SECRET'))
-          .map((key) => `${key}=vault-only`)
+          .filter((key) => key in variants.key)
+          .map((key) => `${key}=${isFromVendor(homelab, path, key) ? 'external' : 'vault-only'}`)
           .join(','),
       },
     })),
+  );
+}
+
+function isFromVendor({ namespace, apps }: Homelab, path: string, key: string): boolean {
+  return apps.some(
+    (each) => each.issuer === 'vendor' && each.key === key && pathOf(namespace, each) === path,
   );
 }
 

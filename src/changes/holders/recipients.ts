@@ -6,7 +6,7 @@ import type { DeliveryChoices } from '../delivery/plan/choices.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { possibleChanges, predictRecipients, type Recipients } from '../delivery/plan/recipients.ts';
 import { findOverrideHolders } from '../overrides/holders.ts';
-import { findOtherStoreHolders, type OldValueRisk } from '../overrides/other-stores.ts';
+import { findOtherStoreHolders, type RiskFacts } from '../overrides/other-stores.ts';
 import { findReading } from '../reading/reading.ts';
 import { findUnreachedHolders } from '../references/holders.ts';
 import { withOlderPods } from './older-pods.ts';
@@ -17,11 +17,7 @@ import { withOlderPods } from './older-pods.ts';
  */
 export async function recipientsOfKeys(
   context: Omit<PlanContext, 'settings'>,
-  {
-    rereads,
-    risk,
-    ...write
-  }: VaultWrite & Pick<DeliveryChoices, 'rereads'> & { readonly risk?: OldValueRisk | undefined },
+  { rereads, risk, isWritten, ...write }: VaultWrite & Pick<DeliveryChoices, 'rereads'> & RiskFacts,
   isWholePath = write.keys === undefined,
 ): Promise<Recipients> {
   const { secretSync, vault, call } = context;
@@ -37,7 +33,7 @@ export async function recipientsOfKeys(
     ...predicted,
     consumers: consumers.map(complete),
     possibleConsumers: possibleConsumers.map(complete),
-    others: [...others, ...(await findOtherStoreHolders(context, write, overridable, risk))],
+    others: [...others, ...(await findOtherStoreHolders(context, write, overridable, { risk, isWritten }))],
   };
   const { path, keys } = write;
   if (keys === undefined) return recipients;

@@ -50,12 +50,12 @@ async function predictOne(
   const { path, unverified, pendingKeys = [] } = version;
   return attempt(context.call, async () => {
     const keys = await changedKeys(context, version);
-    const recipients = await recipientsOfKeys(context, { path, keys });
+    const recipients = await recipientsOfKeys(context, { path, keys, isWritten: true });
     const partial = keys && unverified && partialChange(unverified.base, recipients);
     // An override is only reported for a key that is known to have changed.
     const earlier = pendingKeys.filter((key) => !keys?.includes(key));
     const pending: Pick<Recipients, 'others'> =
-      earlier.length > 0 ? await recipientsOfKeys(context, { path, keys: earlier }) : {};
+      earlier.length > 0 ? await recipientsOfKeys(context, { path, keys: earlier, isWritten: true }) : {};
     const others = uniqueHolders([...(recipients.others ?? []), ...(pending.others ?? [])]);
     return { version: { ...version, partial }, others, doubtAbout: recipients.doubtAbout };
   }).recover((error) => ({ version, others: [unlistedKeysHolder(context.vault, path, error.problem)] }));

@@ -13,18 +13,25 @@ import type { ReadingContext } from '../reading/servers.ts';
 /** An action on the old value that needs manual confirmation while the app may still use it. */
 export type OldValueRisk = NonNullable<Extract<Reason, { code: 'other-store-may-override' }>['risk']>;
 
+export interface RiskFacts {
+  /** One that the metadata may not show yet. */
+  readonly risk?: OldValueRisk | undefined;
+  /** Set if Vault already has the write, so that the metadata shows what is left to revoke. */
+  readonly isWritten?: boolean | undefined;
+}
+
 /**
  * Their apps are restarted and verified, which doesn't show whose value they use. That only prevents success if there is
- * a risk. `known` is one that the metadata may not show yet.
+ * a risk.
  */
 export async function findOtherStoreHolders(
   context: ReadingContext,
   write: VaultWrite,
   readers: readonly SyncedSecret[],
-  known: OldValueRisk | undefined,
+  { risk: known, isWritten = false }: RiskFacts,
 ): Promise<readonly OtherHolder[]> {
   if (readers.length === 0) return [];
-  const risk = known ?? (await findRisk(context, write));
+  const risk = known ?? (await findRisk(context, write, isWritten));
   return readers.map(({ namespace, name }) => ({
     kind: 'ExternalSecret',
     namespace,
@@ -41,6 +48,7 @@ export async function findOtherStoreHolders(
 async function findRisk(
   context: ReadingContext,
   { path, keys }: VaultWrite,
+  isWritten: boolean,
 ): Promise<OldValueRisk | undefined> {
   const metadata = await readMetadataIfAny(context.vault, path, context.call);
   if (metadata === undefined) return undefined;
@@ -50,12 +58,12 @@ async function findRisk(
     const { isVendor, isIssued } = keyStateOf(setup, metadata, key);
     return isVendor || isIssued || issuerEntriesAt(context, path, [key]).length > 0;
   };
-  // Any key may have changed, but a path with nothing left to revoke must be able to turn green.
-  const replaced =
-    keys ??
-    keyStatesOf(setup, metadata)
-      .filter(({ awaitingMarkRevoked, unrevoked }) => awaitingMarkRevoked.length + unrevoked.length > 0)
-      .map(({ key }) => key);
+  if (keys !== undefined && !isWritten) return keys.some(isRevoked) ? 'revocation' : undefined;
+  // A path with nothing left to revoke must be able to turn green.
+  const replaced = keyStatesOf(setup, metadata)
+    .filter(({ key }) => keys?.includes(key) ?? true)
+    .filter(({ awaitingMarkRevoked, unrevoked }) => awaitingMarkRevoked.length + unrevoked.length > 0)
+    .map(({ key }) => key);
   return replaced.some(isRevoked) ? 'revocation' : undefined;
 }
 

@@ -26,6 +26,7 @@ const found = [
   'mealie (reads: extract, takes: subPath, restarts: by Reloader, mistake: kv put, timing: after)',
   'wiki (reads: several paths, template: renamed, mistake: path typo, timing: after, action: leaked)',
   'komga (reads: several paths); mealie (reads: several paths, mistake: path typo, timing: after, action: rotate)',
+  'wiki (reads: second store, action: leaked, issuer: vendor)',
   'komga (reads: extract, template: url, policy: deletion policy, takes: over 100 references, workload: no replicas, mistake: path typo, timing: after)',
 ];
 

@@ -51,6 +51,13 @@ test.each([
   expect((await harness.ask(`secret sync ${app} --restart`)).state).toBe(state);
 });
 
+test('a sync verifies the bot’s write of a vendor’s key if no old value awaits revocation', async () => {
+  const harness = openWithSecondStore();
+  await harness.ask(`secret rotate ${app} --no-restart`);
+  await harness.ask(`secret policy ${app} api-key --location external`);
+  expect((await harness.ask(`secret sync ${app} --restart`)).state).toBe('success');
+});
+
 test('an expiry date makes an unclassified key a vendor’s', async () => {
   const harness = openWithSecondStore();
   harness.vault.put(app, { 'api-key': 'old' }, {});

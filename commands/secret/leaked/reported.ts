@@ -66,10 +66,10 @@ export async function findUnconfirmedLeaks(
   const roles = await findOrphanedRoles(context.fleet, inScope, context.call);
   return inScope
     .filter((leak) => leak.kind !== 'static-role' || roles.includes(leak))
-    .filter(({ role, keys: reported = [] }) => [role, ...reported].some((name) => isAmong(keys, name)))
-    .filter(({ target }) =>
+    .filter(({ role, keys: reported }) => isAmong(keys, role) || reported?.every((key) => isAmong(keys, key)))
+    .filter(({ target, path }) =>
       mountViews(context.fleet).some(({ permissions }) =>
-        permissions.allows(context.actor, 'rotate', { namespace: namespaceOf(target) }),
+        permissions.allows(context.actor, 'rotate', { namespace: namespaceOf(target), path }),
       ),
     )
     .map((leak) => objectLeak(context, leak, namesOfObject(leak)));

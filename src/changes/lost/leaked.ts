@@ -22,14 +22,17 @@ interface Source {
   readonly call: Call;
 }
 
-/** An undelete brings back every key, and not only those of the loss. */
 export async function findLeakAmongLost(
   source: Source,
   loss: Loss,
   metadata: SecretMetadata | undefined,
 ): Promise<LostLeak | undefined> {
   if (metadata === undefined) return findLeakOfMissingPath(source, loss);
-  if (isReadable(metadata)) return findLeakAmongKeys(metadata, loss.keys);
+  return isReadable(metadata) ? findLeakAmongKeys(metadata, loss.keys) : findLeakOfDeletedVersion(metadata);
+}
+
+/** An undelete brings back every key. */
+export function findLeakOfDeletedVersion(metadata: SecretMetadata): LostLeak | undefined {
   return findOpenUnlistedLeak(metadata, []) ? { keys: [] } : findLeakAmongKeys(metadata, undefined);
 }
 

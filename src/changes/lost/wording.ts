@@ -51,7 +51,7 @@ export async function recoveryLines(
   return [...warning, ...(await waysBack(loss, context, metadata))];
 }
 
-function leakWarnings(leak: LostLeak | undefined): readonly string[] {
+export function leakWarnings(leak: LostLeak | undefined): readonly string[] {
   if (leak === undefined) return [];
   const what =
     leak.keys.length === 0

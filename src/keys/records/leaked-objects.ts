@@ -32,8 +32,9 @@ const StoredLeak = z.strictObject({
   role: z.string().max(400).optional(),
   /** The Vault of a static role or a KV path. Absent for the main Vault. */
   vault: z.string().max(63).optional(),
-  /** These two are only set for a `kv-path`. */
+  /** Only set for a `kv-path`. */
   mount: VaultMount.optional(),
+  /** Set if the leak is about one KV path. A grant must then cover that path. */
   path: VaultPath.optional(),
   /** Its keys whose leaks were open when it was last read. For any other kind, those that the report named. */
   keys: z.array(KeyName).optional(),
@@ -72,7 +73,7 @@ function isPath(leak: StoredLeak | undefined): leak is LeakedPathRecord {
   return leak?.kind === 'kv-path' && [leak.mount, leak.path, leak.keys].every((each) => each !== undefined);
 }
 
-export type LeakedObjectName = Pick<LeakedObject, 'kind' | 'target' | 'role' | 'vault'>;
+export type LeakedObjectName = Pick<LeakedObject, 'kind' | 'target' | 'role' | 'vault' | 'path'>;
 
 export type LeakedPathName = Pick<LeakedPathRecord, 'kind' | 'vault' | 'mount' | 'path'>;
 
@@ -101,6 +102,14 @@ export function hasLeakedPassword(
 
 export function isSameLeakedObject(one: LeakedObjectName, other: LeakedObjectName): boolean {
   return idOf(one) === idOf(other);
+}
+
+/** A report without keys covers them all. Undefined if the earlier one already covers the later one. */
+function joinReports(earlier: StoredLeak, later: LeakedObject): LeakedObject | undefined {
+  const { keys: known, reportedAt, scopes } = earlier;
+  if (known === undefined || later.keys?.every((key) => known.includes(key))) return undefined;
+  const keys = later.keys && [...new Set([...known, ...later.keys])];
+  return { ...later, keys, reportedAt, scopes: [...new Set([...scopes, ...later.scopes])] };
 }
 
 interface LeakListing {
@@ -137,8 +146,9 @@ export class LeakedObjects {
     for (;;) {
       call.signal.throwIfAborted();
       const before = await this.#records.get(call, idOf(leak));
-      if (before?.record !== undefined && before.record.lastRotation === leak.lastRotation) return;
-      if ((await this.#records.save(before, leak, call)) !== undefined) return;
+      const earlier = before?.record?.lastRotation === leak.lastRotation ? before?.record : undefined;
+      const after = earlier === undefined ? leak : joinReports(earlier, leak);
+      if (after === undefined || (await this.#records.save(before, after, call)) !== undefined) return;
     }
   }
 

@@ -269,7 +269,10 @@ export function mayWorkOn(
 ): boolean {
   const { path, role, readers, object, target } = item;
   if (object !== undefined)
-    return permissions.allows(actor, permission, { namespace: namespaceOf(object.target) });
+    return permissions.allows(actor, permission, {
+      namespace: namespaceOf(object.target),
+      path: object.path,
+    });
   const scope = role === undefined ? { path: path as VaultPath | undefined } : { role };
   if (readers.length === 0)
     return permissions.allows(actor, permission, { namespace: namespaceOf(target), ...scope });

@@ -87,8 +87,8 @@ const rows = {
     label: 'encryption key removed',
     isWarning: true,
     find: findLostEncryptionKeys,
-    describe: (what) =>
-      `A write outside Chatelaine removed the encryption key ${what}. Copy it back before the app restarts. If you meant to remove it, run a sync.`,
+    describe: (what, { hasLeaked }) =>
+      `A write outside Chatelaine removed the encryption key ${what}. Copy it back before the app restarts.${hasLeaked ? ' It has leaked, so you still have to replace it.' : ''} If you meant to remove it, run a sync.`,
   },
   'key-missing': {
     label: 'key missing',

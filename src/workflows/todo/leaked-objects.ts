@@ -64,10 +64,10 @@ export function nameLeakedObject({ kind, target, role }: LeakedObjectName): stri
     'sops-file': `the SOPS file of Secret ${target}`,
     manifest: `the manifest of Secret ${target}`,
     'other-store': `the values that ${target} gets from other sources`,
-    'lost-values': `the values that ${target} had from ${role}`,
+    'lost-values': `the values that ${target} had from the path ${role}`,
     'find-query': `the values that ${target} gets from dataFrom.find`,
     'unsupported-path': `the values that ${target} gets from paths with unsupported names`,
-    'unsupported-keys': `the keys with unsupported names that ${target} gets from ${role}`,
+    'unsupported-keys': `the keys with unsupported names that ${target} gets from the path ${role}`,
     'password-hash': `the password hash ${role} in ${target}`,
   };
   return names[kind];

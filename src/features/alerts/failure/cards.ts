@@ -54,7 +54,7 @@ function openCard(incident: FailureIncident): Card {
 
 /** Says what is wrong and how to fix it. */
 function repairLine(incident: FailureIncident): Text {
-  const { description, fix, members, beyond } = incident;
+  const { description, members } = incident;
   const missing = missingKeysOf(incident);
   const [first] = members;
   if (first !== undefined && incident.isLost === true)
@@ -67,13 +67,18 @@ function repairLine(incident: FailureIncident): Text {
     return formatMarkup(
       `${capitalise(description)}. Chatelaine can’t tell which keys ${first.name} needs, so name any that Vault lacks.`,
     );
+  return causeLine(incident);
+}
+
+function causeLine({ description, fix, members, beyond, wayBack }: FailureIncident): Text {
+  const [first] = members;
   const cause = `${capitalise(description)}.${fix === undefined ? '' : ` ${fix}.`}`;
   if (members.length + beyond > 1)
     return formatMarkup(
       `${cause} External Secrets will then sync all of them automatically within a few minutes.`,
     );
   return formatMarkup(
-    first === undefined
+    first === undefined || wayBack !== undefined
       ? cause
       : `${cause} Then run ${commandExample('secret sync', { target: first.name })}`,
   );

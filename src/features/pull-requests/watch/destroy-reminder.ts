@@ -1,6 +1,8 @@
 /** Reminds people to destroy a soft-deleted path when its grace period ends. */
 
 import { readMetadataIfAny } from '../../../changes/holders/read-path.ts';
+import { findLeakOfDeletedVersion } from '../../../changes/lost/leaked.ts';
+import { leakWarnings } from '../../../changes/lost/wording.ts';
 import type { Call } from '../../../core/async/call.ts';
 import type { Card } from '../../../core/cards/card.ts';
 import type { Clock } from '../../../core/clock.ts';
@@ -9,7 +11,7 @@ import type { Log } from '../../../core/log.ts';
 import type { Permit } from '../../../core/permit.ts';
 import type { ViewName } from '../../../core/ports/fleet.ts';
 import type { Surface } from '../../../core/ports/surface.ts';
-import { undeleteCommand, type Vault } from '../../../core/ports/vault.ts';
+import { type SecretMetadata, undeleteCommand, type Vault } from '../../../core/ports/vault.ts';
 import type { Role } from '../../../engine/leader-election.ts';
 import { everyWhileLeading, type Loop } from '../../../engine/loops.ts';
 import type { Operations } from '../../../engine/operation.ts';
@@ -67,23 +69,19 @@ async function remindOrForget(
   const { record } = stored;
   const vault = record.view === undefined ? main : vaultOf?.(record.view);
   const show = (card: Card) => surface.show(record.replyTo, card, call).catch(ignoreRefusal);
+  const metadata = vault && (await readMetadataIfAny(vault, record.path, call));
   if (vault === undefined) await show(uncheckedCard(record));
-  else if (await isStillDeleted(vault, record, call)) {
+  else if (metadata !== undefined && isStillDeleted(metadata, record)) {
     const permit = await operations.permitDeletion(record.path, record.view, call);
     // Until someone confirms Vault's data, the path may only look deleted. The reminder waits for that.
     if (permit === undefined) return;
-    await show(reminderCard(record, vault.mount, permit));
+    await show(reminderCard(record, vault.mount, permit, metadata));
   }
   await deletedPaths.forget(stored, call);
 }
 
-async function isStillDeleted(
-  vault: DeletedPathOptions['vault'],
-  { path, version }: DeletedPath,
-  call: Call,
-): Promise<boolean> {
-  const metadata = await readMetadataIfAny(vault, path, call);
-  return metadata?.currentVersion === version && metadata.versions.every(({ state }) => state !== 'live');
+function isStillDeleted({ currentVersion, versions }: SecretMetadata, { version }: DeletedPath): boolean {
+  return currentVersion === version && versions.every(({ state }) => state !== 'live');
 }
 
 /**
@@ -106,6 +104,7 @@ function reminderCard(
   { target, actor, at, requestId, path, version, view }: DeletedPath,
   mount: string,
   permit: Permit,
+  metadata: SecretMetadata,
 ): Card {
   const where = `${mount}/${path}`;
   return {
@@ -119,6 +118,7 @@ function reminderCard(
         ' and has not been restored. To delete it permanently: ',
         { ...destroyCommand(mount, path, permit), vault: view?.vault },
       ],
+      ...leakWarnings(findLeakOfDeletedVersion(metadata)),
       ['To restore it instead: ', { ...undeleteCommand(where, version), vault: view?.vault }],
     ],
     requestId,

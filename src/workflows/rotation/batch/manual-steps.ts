@@ -111,12 +111,14 @@ export function stepsForDroppedKeys(
   });
   if (inUse.length > 0 || tree.size > 0 || metadata.currentVersion === 0) return inUse;
   const next = `Chatelaine can’t rotate any of the keys in ${where}. Replace the values and delete the old versions directly in Vault.`;
-  return [{ cause: 'in-vault', what: target, next, object: { kind: 'lost-values', target, role: path } }];
+  return [
+    { cause: 'in-vault', what: target, next, object: { kind: 'lost-values', target, role: path, path } },
+  ];
 }
 
 /** A hash that is marked as not secret can't be reported, but its app still accepts the leaked password. */
 export function stepsForMarkedHashes(
-  target: string,
+  { path, target }: Pick<PlannedPath, 'path' | 'target'>,
   selected: readonly KeyName[],
   leaked: readonly KeyName[],
 ): readonly PlannedManualStep[] {
@@ -124,7 +126,7 @@ export function stepsForMarkedHashes(
     .filter((key) => !leaked.includes(key) && leaked.some((password) => isHashOf(key, password)))
     .map((key) => ({
       cause: 'password-hash',
-      object: { kind: 'password-hash', target, role: key },
+      object: { kind: 'password-hash', target, role: key, path },
       what: `${quoteIfWord(key)} in ${target}`,
       next: `The leaked password may work until you enter a new one’s hash: ${commandExample('secret set', { target, properties: [key] })}.`,
     }));
@@ -140,7 +142,9 @@ export function stepsForMissingPath(
 ): readonly PlannedManualStep[] {
   if (secretSync.readersOf(path).every(({ refreshTime }) => refreshTime === undefined)) return [];
   const next = `${vault.mount}/${path} no longer exists in Vault, but the Secret may still have its old values. Enter new ones with ${commandExample('secret set', { target })}.`;
-  return [{ cause: 'missing', what: target, next, object: { kind: 'lost-values', target, role: path } }];
+  return [
+    { cause: 'missing', what: target, next, object: { kind: 'lost-values', target, role: path, path } },
+  ];
 }
 
 /** Explains why one secret can't be rotated. Rethrows an error that must stop the whole batch, such as an outage. */

@@ -353,7 +353,7 @@ async function planPath(
       const next = `Chatelaine can’t change a key whose name has unsupported characters, or a nested key whose name contains a dot. ${changeInVault(target).text}`;
       left.push({
         cause: 'in-vault',
-        object: { kind: 'unsupported-keys', target, role: path },
+        object: { kind: 'unsupported-keys', target, role: path, path },
         what: `${count(unsupported.length, 'unsupported key')} in ${target}`,
         next,
       });
@@ -361,7 +361,7 @@ async function planPath(
     if (isLeak)
       left.push(
         ...stepsForDroppedKeys(context, secret, metadata, only),
-        ...stepsForMarkedHashes(target, selected, existing),
+        ...stepsForMarkedHashes({ path, target }, selected, existing),
       );
     const groups = splitByIssuer(context, path, keys);
     const unformatted = found.answers.flatMap(({ key, format }) => (format === undefined ? key : []));

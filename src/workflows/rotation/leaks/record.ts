@@ -64,7 +64,7 @@ function mayReport(context: Context, leaked: LeakedRole | LeakedObjectName): boo
   const namespace = namespaceOf(leaked.target);
   return 'kind' in leaked
     ? mountViews(context.fleet).some(({ permissions }) =>
-        permissions.allows(context.actor, 'rotate', { namespace }),
+        permissions.allows(context.actor, 'rotate', { namespace, path: leaked.path }),
       )
     : inView(context, leaked.view).permissions.allows(context.actor, 'rotate', {
         namespace,

@@ -105,6 +105,14 @@ test('a leak report says so if it can’t look for removed keys, and lists the o
   expect([...harness.leases.stored.keys()].join()).toContain('leak-');
 });
 
+test('the to-do list warns before a leaked key is copied back', async () => {
+  const { harness } = withoutKey();
+  const warning = 'It has leaked, so you still have to replace it';
+  expect(wordsOf(await harness.ask('secret todo'))).not.toContain(warning);
+  await harness.ask(`secret leaked ${path} DATA_KEY --confirm`);
+  expect(wordsOf(await harness.ask('secret todo'))).toContain(warning);
+});
+
 test('a marked key is named even if its last version is gone', async () => {
   const { harness } = withoutKey();
   Object.assign(harness.vault.store.entry(path).versions.get(1), { destroyed: true });

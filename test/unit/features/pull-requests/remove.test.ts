@@ -160,12 +160,16 @@ describe('removing a secret', () => {
   });
 
   test('sends one reminder after the grace period, unless someone restored it', async () => {
-    for (const isBack of [false, true]) {
+    for (const since of ['nothing', 'restored', 'leaked']) {
+      const isBack = since === 'restored';
       const harness = open({ graceDays: 0 });
       await harness.ask(ask);
       merge(harness);
       await harness.follow(() => lastOf(harness).state === 'success');
       if (isBack) harness.vault.store.mark('media/plex', [7], 'undeleted', 'somebody');
+      if (since === 'leaked')
+        harness.vault.store.entry('media/plex').custom['chatelaine-leaked-unlisted'] =
+          `v7:${new Date().toISOString()}`;
       const shown: Card[] = [];
       const stop = new AbortController();
       const running = remindDeletedPaths({
@@ -186,10 +190,9 @@ describe('removing a secret', () => {
       expect(shown.map(({ title }) => title)).toEqual(
         isBack ? [] : ['kv/media/plex can now be permanently deleted'],
       );
-      if (!isBack)
-        expect(plainText(shown[0]?.lines?.flat() ?? [])).toContain(
-          'bao kv metadata delete -mount=kv media/plex',
-        );
+      const text = plainText(shown[0]?.lines?.flat() ?? []);
+      if (!isBack) expect(text).toContain('bao kv metadata delete -mount=kv media/plex');
+      expect(text.includes('were reported as leaked')).toBe(since === 'leaked');
     }
   });
 });

@@ -293,6 +293,18 @@ test('an alert asks for the keys of a missing path that is extracted without a t
   expect(failureCard(incident, rules).actions[0].command.line).toBe('secret new media/jellyfin');
 });
 
+test('an alert that names the version that last synced doesn’t also advise a sync', () => {
+  const seen = {
+    at: start + 2 * minute,
+    failures: [failure('media/jellyfin')],
+    waysBack: new Map([['media/jellyfin', { path: 'media/jellyfin', broke: 'sync' as const, version: 2 }]]),
+    hasSealIncident: false,
+  };
+  const text = shown(updateFailures(initialFailureState, seen, rules), 2);
+  expect(text).toContain('The last version that synced is v2');
+  expect(text).not.toContain('secret sync');
+});
+
 test('an alert about a lost value doesn’t offer to generate one', () => {
   const seen = {
     at: start + 2 * minute,

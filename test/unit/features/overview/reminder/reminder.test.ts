@@ -11,6 +11,7 @@ import { externalSecret, FakeCluster } from '../../../../support/fake-cluster.ts
 import { FakeLeases } from '../../../../support/fake-leases.ts';
 import { FakeVault, fault } from '../../../../support/fake-vault.ts';
 import { failListsOf, recordsIn } from '../../../../support/records.ts';
+import { dropEncryptionKey } from '../../../../support/removed-key.ts';
 import { until } from '../../../engine/world.ts';
 
 /** Like a network: a call that was aborted does nothing. */
@@ -83,12 +84,24 @@ function openWeek(custom: Record<string, string> = { 'chatelaine-every': '*=30d'
     const before = checks.count;
     return until('more checks', () => checks.count > before + 10);
   };
-  return { week, vault, posted, slack, leases, start, slot, aWhile, stop: () => stop.abort() };
+  return { week, vault, cluster, posted, slack, leases, start, slot, aWhile, stop: () => stop.abort() };
 }
 
 const monday = Date.parse('2026-11-23T09:00:00Z');
 
 describe('the weekly list', () => {
+  test('names a removed encryption key of a path that the bot has never delivered', async () => {
+    const week = openWeek({});
+    dropEncryptionKey(week);
+    const loop = week.start();
+    await until('the week to be known', () => week.slot() !== undefined);
+    week.week.now = monday;
+    await until('it is posted', () => week.posted.length > 0);
+    week.stop();
+    await loop;
+    expect(JSON.stringify(week.posted)).toContain('removed the encryption key N8N_ENCRYPTION_KEY');
+  });
+
   test('is posted once, however many pods there are, and again a week later', async () => {
     const week = openWeek();
     const loops = [week.start(), week.start(), week.start('follower')];

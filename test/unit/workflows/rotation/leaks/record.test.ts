@@ -5,7 +5,7 @@ import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
 import { enterValue } from '../../../../support/fake-logins.ts';
 import { fault } from '../../../../support/fake-vault.ts';
 import { kustomization } from '../../../../support/flux-objects.ts';
-import { canary, grant, type Harness, openHarness, shownText } from '../../../../support/harness.ts';
+import { admin, canary, grant, type Harness, openHarness, shownText } from '../../../../support/harness.ts';
 import { leakItems } from '../../../../support/leak-items.ts';
 
 test.each([
@@ -91,7 +91,7 @@ const manualSteps: Record<ManualCause | 'in-git', [(harness: Harness) => void, s
       'doesn’t have this key',
       'token in shop/web',
     ],
-    [withSecret({ reads: [extract] }), 'no longer exists in Vault', 'had from shop/web'],
+    [withSecret({ reads: [extract] }), 'no longer exists in Vault', 'had from the path shop/web'],
   ],
   deleted: [
     [
@@ -108,7 +108,7 @@ const manualSteps: Record<ManualCause | 'in-git', [(harness: Harness) => void, s
   'in-vault': [
     [withSecret({ reads: [{ path: 'shop', how: 'find' }] }), 'dataFrom.find', 'dataFrom.find'],
     [withKeys({ 'a b': '' }), '1 unsupported key', 'keys with unsupported names'],
-    [withKeys({}), 'can’t rotate any of the keys', 'had from shop/web'],
+    [withKeys({}), 'can’t rotate any of the keys', 'had from the path shop/web'],
   ],
   'unsupported-path': [
     [
@@ -173,6 +173,47 @@ test.each([
   const result = shownText(await harness.ask('secret leaked shop media/jellyfin --confirm', person));
   expect(result).toContain('Couldn’t add shop/web to the to-do list');
   expect(shownText(await harness.ask('secret todo shop', person))).not.toContain('after a leak');
+});
+
+test('withdrawing one of two dynamic roles leaves the other open', async () => {
+  const harness = openHarness();
+  withSecret({ dynamicRoles: [role, { ...role, name: 'admin' }] })(harness);
+  await harness.ask(`secret leaked ${path} web admin --confirm`);
+  await harness.ask(`secret leaked ${path} web --withdraw --confirm`);
+  expect(await leakItems(harness)).toHaveLength(1);
+});
+
+test.each([[['a b']], [['a', 'b']], [['a', '']], [['', 'a']]])(
+  'after the reports %j of a deleted path, withdrawing one key leaves the leak open',
+  async (reports) => {
+    const harness = openHarness();
+    harness.cluster.add(externalSecret(path, [`${path}#a`, `${path}#b`]));
+    for (const keys of reports) await harness.ask(`secret leaked --confirm ${path} ${keys}`.trim());
+    await harness.ask(`secret leaked ${path} a --withdraw --confirm`);
+    expect(await leakItems(harness)).toHaveLength(1);
+    await harness.ask(`secret leaked ${path} --replaced --confirm`);
+    expect(await leakItems(harness)).toEqual([]);
+  },
+);
+
+test.each([
+  ['a deleted path', withSecret({ reads: [extract] })],
+  ['an empty path', withKeys({})],
+  ['an unsupported key', withKeys({ 'a b': '' })],
+  ['a hash', withKeys({ WEB_PASSWORD: 'vault-only', WEB_PASSWORD_HASH: 'not-secret' })],
+])('only a grant for the path shows or closes the leak of %s', async (_kind, arrange) => {
+  const person = { id: 'U0SHOP', name: 'alex', surface: 'slack' } as const;
+  const harness = openHarness({
+    grants: [
+      grant(3, person.id, ['read', 'rotate'], ['shop'], ['shop/other']),
+      grant(4, admin.id, ['read', 'rotate'], ['*'], ['**']),
+    ],
+  });
+  arrange(harness);
+  await harness.ask('secret leaked shop --confirm');
+  expect(shownText(await harness.ask('secret todo shop', person))).not.toContain(path);
+  await harness.ask('secret leaked shop --replaced --confirm', person);
+  expect(shownText(await harness.ask('secret todo shop'))).toContain('after a leak');
 });
 
 describe('a vendor’s key that was replaced before the report', () => {

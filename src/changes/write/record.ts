@@ -201,13 +201,10 @@ async function findKeysToRecord(
   const planning = inspectionContextOf(context, state);
   const keys = properties.map(({ name }) => name);
   const { leaked = [], open = [] } = leaks ?? {};
-  if (!isComplete)
-    return {
-      keys: await findDeliveredKeys(planning, state, {
-        path,
-        keys: keys.filter((key) => !open.includes(key)),
-      }),
-    };
+  if (!isComplete) {
+    const delivered = await findDeliveredKeys(planning, state, { path, keys });
+    return { keys: delivered.filter((key) => !open.includes(key)) };
+  }
   // Someone else's write may have replaced a leaked value, which nothing has taken out of the pods yet.
   const hasOtherLeak = leaked.some((key) => !keys.includes(key));
   if (!hasOtherLeak && hasOnlyOwnWrite(state)) return {};

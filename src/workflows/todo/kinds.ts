@@ -238,7 +238,7 @@ function describeHeldLeak(
       '.',
     ];
   if (hold.waitsFor === 'manifest')
-    return `A pod may still have the leaked value of ${what}, but couldn’t start again, because its Secret lacks a key. Repair the manifest in Git, then sync.`;
+    return `A pod may still have the leaked value of ${what}, and its Secret lacks a value that it needs. Repair the manifest in Git, then sync.`;
   return hold.waitsFor === 'pod'
     ? `A pod that Chatelaine can’t restart may still have the leaked value of ${what}. Let it finish or replace it yourself, then sync. If it is still there, the sync names it.`
     : `${what} has leaked, and has a new value, but Chatelaine can’t see what uses it. Make sure that nothing still has the old one, then confirm that with ${commandExample('secret revoked', { target, properties: [key], path, unused: true })}.`;

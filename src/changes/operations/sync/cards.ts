@@ -17,7 +17,7 @@ import { describeDeletion } from '../../delivery/cards/kept-versions.ts';
 import { describeWayBack, wayBackActions } from '../../delivery/cards/way-back.ts';
 import { describeRestarts } from '../../delivery/cards/workloads.ts';
 import { otherHolder } from '../../delivery/inventory.ts';
-import { isUpToDate } from '../../delivery/state.ts';
+import { hasFailure, isUpToDate } from '../../delivery/state.ts';
 import { visibilityFor } from '../../delivery/visible-state.ts';
 import { isVisible, type Visibility } from '../../verdict/inventory.ts';
 import { nameHolders, reasonsOf } from '../../verdict/inventory-cards.ts';
@@ -35,7 +35,7 @@ export function syncCard(fullState: SyncState, status: OperationStatus): Card {
     newValue: 'the current value',
     noun: 'value',
     failure: status.fault && stopped(state, status.fault),
-    incomplete: { explain: (reason) => reason },
+    incomplete: { explain: (reason) => reason, ...restartBesideProblem(state, canSee) },
     unverified:
       state.readers.length === 0
         ? noExternalSecret(state)
@@ -196,4 +196,13 @@ function unknownWorkloads(state: SyncState, canSee: Visibility): DeliveryWording
         : [],
     },
   };
+}
+
+/** Another doubt mustn't hide a restart that may be needed, because settling that doubt could then close a leak. */
+function restartBesideProblem(state: SyncState, canSee: Visibility): Pick<Card, 'lines' | 'actions'> {
+  const restart =
+    hasFailure(state) || !state.readers.every(isUpToDate) ? undefined : unknownWorkloads(state, canSee);
+  if (restart === undefined) return {};
+  const { lines = [], actions = [] } = restart.conclusion;
+  return { lines: [...lines, 'A restart settles that, so do it first.'], actions };
 }

@@ -237,10 +237,14 @@ async function recordKeys(
     await clearStaleRead(context, { path, version });
     const planning = inspectionContextOf(context, state);
     const { leaked = [], open = [] } = leaks.get(path) ?? {};
-    const candidates = [...new Set([...undelivered, ...leaked])].filter((key) => !open.includes(key));
-    const keys = await findDeliveredKeys(planning, state, { path, keys: candidates }, state.unknown).catch(
-      fallBackTo<readonly KeyName[]>([], context.call),
-    );
+    const candidates = [...new Set([...undelivered, ...leaked])];
+    const delivered = await findDeliveredKeys(
+      planning,
+      state,
+      { path, keys: candidates },
+      state.unknown,
+    ).catch(fallBackTo<readonly KeyName[]>([], context.call));
+    const keys = delivered.filter((key) => !open.includes(key));
     if (keys.length === 0) continue;
     await checkKeptWorkloads(context);
     if (unhealthyWorkloads(context.state).length > 0) return;

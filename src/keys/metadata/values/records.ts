@@ -182,11 +182,20 @@ function catchUp(metadata: Versioned, record: ValueRecord): ValueRecord {
   return areChangesOnRecord(metadata, record.last) ? { ...record, last: metadata.currentVersion } : record;
 }
 
-/** The version in which the bot last wrote the key. There are several, newest first, if they share a second. */
+/** The version in which the bot last wrote the key. There are several, newest first, if they share a second and their changes don't tell. */
 export function versionsThatWrote({ custom }: Versioned, key: KeyName): readonly number[] {
   const rotatedAt = readRotationTimes({ custom }).get(key);
-  return readVersionRecords({ custom })
-    .filter(({ at, actor }) => actor !== '?' && Date.parse(at) === rotatedAt)
+  const inSecond = readVersionRecords({ custom }).filter(({ at }) => Date.parse(at) === rotatedAt);
+  const wroteOthers = (version: number): boolean => {
+    const change = readChanges({ custom }).get(version);
+    return (
+      change?.restores === undefined &&
+      change?.keys.length === change?.keyCount &&
+      change?.keys.includes(key) === false
+    );
+  };
+  return inSecond
+    .filter(({ actor, version }) => actor !== '?' && (inSecond.length === 1 || !wroteOthers(version)))
     .map(({ version }) => version);
 }
 

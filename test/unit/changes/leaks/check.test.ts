@@ -1,6 +1,8 @@
 /** What keeps a replaced leak open, whichever command delivers its replacement. Pods' start times are in scenarios/bot/leak-closing. */
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { unverifiableHolder } from '../../../../src/changes/delivery/state.ts';
+import { syncCard } from '../../../../src/changes/operations/sync/cards.ts';
 import { recordVerifiedVersion } from '../../../../src/changes/write/record-version.ts';
 import { systemClock } from '../../../../src/core/clock.ts';
 import { exitCodeOf, reportAnswer } from '../../../../src/interfaces/terminal/result.ts';
@@ -202,6 +204,21 @@ test.each([[undefined], [['TOKEN']]])('a record without a check closes no leak (
   const context = { vault: harness.vault, clock: systemClock, call, within: () => call };
   expect(await recordVerifiedVersion(context, path, 2, { keys })).toBeUndefined();
   expect(await steps()).toEqual(['TOKEN confirm']);
+});
+
+test('a doubt about another holder doesn’t hide a restart that may be needed', () => {
+  const state = {
+    target: path,
+    readers: [{ namespace: 'media', name: 'shop', state: 'live' }],
+    consumers: [],
+    databaseUsers: [],
+    versions: [],
+    unknown: [`Deployment ${path}`],
+    mayRestart: true,
+    others: [unverifiableHolder({ kind: '', name: 'Key TOKEN', reason: { code: 'leaked-key-unread' } })],
+  };
+  const { actions } = syncCard(state, { phase: 'done', tookMs: 1 });
+  expect(actions.map(({ command }) => command.line)).toEqual([`secret sync ${path} --restart`]);
 });
 
 test('a workload that only a person can restart is a step on the list', async () => {

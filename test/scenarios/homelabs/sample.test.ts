@@ -34,7 +34,7 @@ const found = [
 const rare = [
   'wiki (container: init, mistake: renamed key, timing: after); grafana (action: write in Vault)',
   'wiki (takes: volume, action: leaked, files: read again, earlier: set); grafana (action: leaked, newValue: bad)',
-  'wiki (action: leaked, earlier: kv delete, report: the secret); grafana (action: leaked, earlier: set, issuer: vendor)',
+  'wiki (takes: volume, action: leaked, files: read again, earlier: kv delete, report: the secret); grafana (action: leaked, earlier: set, issuer: vendor)',
   'wiki (action: leaked, key: REDIS_PASSWORD); grafana (action: leaked, job: CronJob)',
   'wiki (takes: envFrom, mistake: wrong target, timing: after, action: leaked); grafana (action: leaked, earlier: open undo)',
   'wiki (template: own names, takes: envFrom, mistake: dropped key, timing: after, action: leaked, key: WEBHOOK_SECRET)',

@@ -13,6 +13,8 @@ export interface Fact {
   readonly stale?: StaleContainer;
   /** Something that has a leaked value. */
   readonly holder?: Holder;
+  /** How many of a vendor's leaked values still work. */
+  readonly unrevoked?: number;
   /** A key whose value a template leaves out. */
   readonly omitted?: string;
   /** A key that a command changes. */
@@ -52,7 +54,8 @@ export const blindSpots: readonly BlindSpot[] = [
   {
     sentence:
       'A namespace where no ExternalSecret names a Vault path, unless an app there is down. Also a leak in a path that none names',
-    hides: ({ truth, holder }) => !(holder === undefined ? truth.namesPath : truth.readsPath),
+    hides: ({ truth, holder, unrevoked }) =>
+      !((holder ?? unrevoked) === undefined ? truth.namesPath : truth.readsPath),
   },
   {
     sentence: "A Secret that no ExternalSecret makes, until a container's status names it or its app is down",
@@ -60,8 +63,9 @@ export const blindSpots: readonly BlindSpot[] = [
   },
   {
     sentence: 'Keys that come from `find`, another store or another writer, until a pod is stuck on one',
-    hides: ({ lack, app, holder }) =>
+    hides: ({ lack, app, holder, unrevoked }) =>
       holder === undefined &&
+      unrevoked === undefined &&
       lack?.isStuck !== true &&
       (app.reads === 'find' || (lack?.key !== undefined && hasUnnamedKeys(app))),
   },
@@ -104,6 +108,10 @@ export const leakLimits: readonly BlindSpot[] = [
   { sentence: 'You enter the leaked value again', hides: isNotGenerated },
   { sentence: 'Terraform writes it back', hides: isNotGenerated },
   { sentence: 'A workload stays on an orphaned Secret', hides: ({ holder }) => holder?.isOrphaned === true },
+  {
+    sentence: "You replaced a vendor's token directly in Vault",
+    hides: ({ unrevoked, app }) => unrevoked === 1 && app.earlier === 'write in Vault',
+  },
 ];
 
 export function canKnow(fact: Fact): boolean {

@@ -166,8 +166,9 @@ export function ruleF({ app, first, action }: Story): readonly string[] {
   // The preview of a leak has no colour, so it warns by naming the key.
   const warns = (question: Message): boolean =>
     isAlarming(question) ||
-    action?.truth.lacks.some(({ key }) => key !== undefined && question.text.includes(`needs ${key}`)) ===
-      true;
+    action?.truth.lacks.some(
+      ({ key }) => key !== undefined && new RegExp(`(needs|removed) ${key}`).test(question.text),
+    ) === true;
   if (action === undefined || app.newValue === 'bad' || action.questions.some(warns)) return [];
   const isForeseeable = truth.lacks.length === 0 || truth.lacks.some((lack) => canKnow({ app, truth, lack }));
   return found({

@@ -30,13 +30,14 @@ export function ruleG(story: Story): readonly string[] {
       .map((what) => `the report is refused, and ${what}`);
   const [left] = isEmpty(end.todo) ? holdersIn(end) : [];
   const [early] = rounds.filter((each) => !hasLeak(each)).flatMap(holdersIn);
+  const unrevoked = end.unrevoked[app.name];
   const saysToKeep = (line: string): boolean =>
     line.includes(`${app.key} in ${pathOf(namespace, app)}`) && /Keep the old|Don’t revoke/.test(line);
   return Object.entries({
     [`the list is empty, and ${left}`]: left !== undefined,
     [`the leak is off the list, and ${early}`]: left === undefined && early !== undefined,
     'the list is empty, and a vendor’s leaked value was never revoked':
-      isEmpty(end.todo) && action.truth.readsPath && end.unrevoked[app.name] > 0,
+      isEmpty(end.todo) && unrevoked > 0 && canKnow({ app, truth: action.truth, unrevoked }),
     'the list says to keep a leaked value': linesFor(rounds[0]).some(saysToKeep),
     'following the list doesn’t empty it': !isEmpty(end.todo) && linesFor(end).length > 0,
   }).flatMap(([fault, isFound]) => (isFound ? fault : []));

@@ -57,7 +57,8 @@ export const manualSteps: readonly ManualStep[] = [
     name: 'replace the value at its source',
     // With a mistyped path, only the owner knows where the value came from.
     isAsked: ({ said, app }) =>
-      said.includes('from other sources') || (app.mistake === 'path typo' && asksToConfirm.test(said)),
+      /from (other sources|dataFrom\.find)/.test(said) ||
+      (app.mistake === 'path typo' && asksToConfirm.test(said)),
     take: inVault(({ mocks, app }, path) => replaceValue(mocks, path, app)),
   },
   {

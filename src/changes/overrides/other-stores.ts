@@ -4,8 +4,9 @@ import { formatObjectName, type KeyName } from '../../core/names/names.ts';
 import type { SyncedSecret, VaultWrite } from '../../core/ports/secret-sync.ts';
 import { type Reason, withSentence } from '../../core/reasons/reason.ts';
 import { issuerEntriesAt } from '../../keys/selection/issuer-entries.ts';
-import { hasOpenLeak } from '../../keys/state/leaks-in-use.ts';
+import { findUndismissedLeaks } from '../../keys/state/leaks-in-use.ts';
 import { keyStateOf, keyStatesOf, setupOf } from '../../keys/state/read.ts';
+import { isWithinKeys } from '../../keys/state/read-replacements.ts';
 import type { OtherHolder } from '../delivery/state.ts';
 import { readMetadataIfAny } from '../holders/read-path.ts';
 import type { ReadingContext } from '../reading/servers.ts';
@@ -53,7 +54,9 @@ async function findRisk(
   const metadata = await readMetadataIfAny(context.vault, path, context.call);
   if (metadata === undefined) return undefined;
   const setup = setupOf(context, path);
-  if (hasOpenLeak(setup, metadata, keys)) return 'leak';
+  // The advice for a leak is to dismiss it, which would be wrong while its value has yet to be replaced.
+  const leaks = findUndismissedLeaks(setup, metadata).filter(({ isReplaced }) => isReplaced || !isWritten);
+  if (leaks.some(({ key }) => isWithinKeys(keys, key))) return 'leak';
   const isRevoked = (key: KeyName): boolean => {
     const { isVendor, isIssued } = keyStateOf(setup, metadata, key);
     return isVendor || isIssued || issuerEntriesAt(context, path, [key]).length > 0;

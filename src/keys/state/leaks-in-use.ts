@@ -71,15 +71,6 @@ export function findUndismissedLeaks(setup: PathSetup, metadata: Dated): readonl
     .filter((leak) => findDismissal(metadata, 'leaked', leak) === undefined);
 }
 
-/** Without `keys`, any key counts. */
-export function hasOpenLeak(
-  setup: PathSetup,
-  metadata: Dated,
-  keys: readonly KeyName[] | undefined,
-): boolean {
-  return findUndismissedLeaks(setup, metadata).some(({ key }) => isWithinKeys(keys, key));
-}
-
 /** The open leaks whose value is still the newest one in Vault. */
 export function findUnreplacedLeaks(setup: PathSetup, metadata: Dated): readonly KeyWork[] {
   return findUndismissedLeaks(setup, metadata).filter(({ isReplaced }) => !isReplaced);

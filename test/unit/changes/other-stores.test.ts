@@ -58,6 +58,15 @@ test('a sync verifies the bot’s write of a vendor’s key if no old value awai
   expect((await harness.ask(`secret sync ${app} --restart`)).state).toBe('success');
 });
 
+test('a sync doesn’t advise dismissing a leak whose value isn’t replaced', async () => {
+  const harness = openWithSecondStore();
+  await harness.ask(`secret policy ${app} api-key --location external`);
+  await harness.ask(`secret leaked ${app} --confirm`);
+  const text = shownText(await harness.ask(`secret sync ${app} --restart`));
+  expect(text).toContain('still has the leaked');
+  expect(text).not.toContain('secret dismiss');
+});
+
 test('an expiry date makes an unclassified key a vendor’s', async () => {
   const harness = openWithSecondStore();
   harness.vault.put(app, { 'api-key': 'old' }, {});

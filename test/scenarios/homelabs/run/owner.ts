@@ -120,6 +120,8 @@ export class Owner {
       isOwn && app.issuer === 'vendor' && /^(I revoked|mark-revoked(?!.*--unused))/.test(name);
     const saysGone = isOwn && !isAtVendor && /^(I |Nothing uses|mark-revoked|dismiss)|--replaced/.test(name);
     if (saysGone && this.#holdersOf(app).some(({ isInCopy }) => !isInCopy)) return undefined;
+    // A dismissal would also hide the step that the item names for a copy.
+    if (name.startsWith('dismiss') && todo.text.includes('may still contain')) return undefined;
     const isAboutCopy = name.includes(copyKeyOf(app) ?? '\n');
     if (isAboutCopy && /independent/i.test(name) !== (app.copy === 'URL without it')) return undefined;
     const take = async (): Promise<readonly Message[]> => {

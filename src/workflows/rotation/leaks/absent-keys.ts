@@ -7,6 +7,7 @@ import type { Context } from '../../../engine/operation.ts';
 import type { Dated } from '../../../keys/metadata/dates.ts';
 import { keysWithLocation } from '../../../keys/metadata/locations.ts';
 import { includesKey } from '../../../keys/selection/missing.ts';
+import { readFormerKeys } from '../../../keys/selection/removed.ts';
 import { keysNamedByReaders } from '../../../keys/selection/select.ts';
 import { dottedNames } from '../../../keys/selection/versions.ts';
 
@@ -20,14 +21,22 @@ export function absentKeysOfReaders(
   return keysNamedByReaders(synced, path, existing).filter((key) => !includesKey(existing, key));
 }
 
-/** Finds those that no ExternalSecret has to name. Vault errors propagate. */
-export async function findFormerKeys(context: Context, path: VaultPath): Promise<readonly KeyName[]> {
+/**
+ * Finds those that no ExternalSecret has to name. A report of the whole path only covers those that a workload may still have,
+ * but a person who names a key knows that it matters. Vault errors propagate.
+ */
+export async function findFormerKeys(
+  context: Context,
+  path: VaultPath,
+  areNamed: boolean,
+): Promise<readonly KeyName[]> {
   const { vault, call, secretSync } = context;
   const metadata = await vault.metadata(path, call);
   if (!isReadable(metadata)) return guessKeys(context, path, metadata);
-  return (await findRemovedKeys(context, { path, metadata }, secretSync.readersOf(path))).map(
-    ({ key }) => key,
-  );
+  const former = areNamed
+    ? await readFormerKeys(context, { path, metadata })
+    : await findRemovedKeys(context, { path, metadata }, secretSync.readersOf(path));
+  return former.map(({ key }) => key);
 }
 
 /** Vault doesn't list the keys of a deleted version, so this list may be incomplete. */

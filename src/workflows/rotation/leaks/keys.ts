@@ -123,7 +123,7 @@ export async function limitToKeys(
     const isAbsent =
       listed && names.some((name) => resolveLeakedKeys(context, path, [name], known).length === 0);
     const former = isAbsent
-      ? await findFormerKeys(context, path).catch(fallBackOn(['vault-missing', 'vault-denied'], []))
+      ? await findFormerKeys(context, path, true).catch(fallBackOn(['vault-missing', 'vault-denied'], []))
       : [];
     const existing = [...new Set([...known, ...former])];
     const has = names.filter((name) => resolveLeakedKeys(context, path, [name], existing).length > 0);

@@ -267,7 +267,7 @@ async function recordPath(
   const { names } = findLeaves(await existingKeys(vault, path, call));
   const former = only?.every((key) => names.includes(key))
     ? []
-    : await formerKeysOrGap(context, { path, target }, addGap);
+    : await formerKeysOrGap(context, { path, target }, { only, addGap });
   const all = new Set([...names, ...absentKeysOfReaders(context, path, names), ...former]);
   const leaked = [...all].filter((name) => only?.includes(name) ?? true);
   const open = openLeaksIn(memory, path);
@@ -293,9 +293,9 @@ function assertRecorded(metadata: Dated, names: readonly KeyName[], target: stri
 async function formerKeysOrGap(
   context: Context,
   { path, target }: LeakedPath,
-  addGap: AddGap,
+  { only, addGap }: Pick<PathReport, 'only' | 'addGap'>,
 ): Promise<readonly KeyName[]> {
-  return attempt(context.call, () => findFormerKeys(context, path)).recover((error) => {
+  return attempt(context.call, () => findFormerKeys(context, path, only !== undefined)).recover((error) => {
     const reason = { code: 'sources-unchecked', error: error.problem } as const;
     if (error.code !== 'vault-missing')
       addGap(unverifiableHolder({ kind: '', name: `Keys that were removed from ${target}`, reason }));

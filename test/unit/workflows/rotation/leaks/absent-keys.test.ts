@@ -68,6 +68,19 @@ describe.each(['names', 'extracts'] as const)('if the ExternalSecret %s the key'
   });
 });
 
+test.each([{}, { url: 'https://example.org' }])(
+  'a named key that a write removed is recorded although no workload has it (left: %j)',
+  async (left) => {
+    const harness = open('extracts');
+    harness.cluster.workloads.length = 0;
+    harness.vault.overwrite(path, left);
+    expect(shownText(await harness.ask(`secret leaked ${path} token --confirm`))).toContain(
+      'The leak is recorded',
+    );
+    expect((await leakItems(harness)).map(({ key }) => key)).toEqual(['token']);
+  },
+);
+
 describe('a deleted version of which no key is known', () => {
   async function reported(): Promise<Harness> {
     const harness = open('extracts', {});

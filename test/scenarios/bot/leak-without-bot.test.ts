@@ -103,6 +103,17 @@ test('the leak of a deleted path isn’t called recorded', async () => {
   expect((await change(`secret leaked ${app}`)).text).toMatch(/isn’t fully recorded.*Only the bot/s);
 });
 
+test('a key without a workload keeps its leak after a rotation, until the own login confirms it', async () => {
+  const { world, run, change } = await open();
+  world.kubernetes.remove('Deployment', 'media', 'jellyfin');
+  const todo = async () => (await run(`secret todo ${app}`)).text;
+  await change(`secret leaked ${app} api-key`);
+  expect((await change(`secret rotate ${app} api-key --no-rollback`)).code).toBe(3);
+  expect(await todo()).toMatch(/has leaked.*--unused/s);
+  expect((await change(`secret mark-revoked ${app} api-key --unused`)).code).toBe(0);
+  expect(await todo()).not.toContain('has leaked');
+});
+
 test('after a vendor’s key is revoked, its set has --no-rollback', async () => {
   const { change } = await open();
   await change('secret leaked media/plex claim-token');

@@ -259,16 +259,20 @@ describe('if Vault stops answering about the metadata after the write', () => {
   });
 });
 
-test('another key’s rotation doesn’t close a leak that someone else’s write has replaced', async () => {
+test('a key’s rotation is recorded, although someone else’s write may have restored another key’s leak', async () => {
   const users = ['SESSION', 'TOKEN'].map((key) =>
     workload(`${path}-${key.toLowerCase()}`, { references: [{ use: 'env', keys: [key] }] }),
   );
   const { harness, steps } = openShop(['SESSION', 'TOKEN'], []);
   for (const each of users) harness.cluster.run(each, 'shop');
   await reportOnly(harness, 'TOKEN');
-  harness.vault.overwrite(path, { SESSION: canary, TOKEN: 'new' });
-  await harness.ask(`secret rotate ${path} SESSION`);
-  expect(await steps()).toHaveLength(1);
+  // This keeps the leaked version readable, so someone else's write may restore it.
+  vi.spyOn(harness.vault, 'deleteVersions').mockResolvedValue(undefined);
+  await harness.ask(`secret rotate ${path} TOKEN`);
+  harness.vault.overwrite(path, { SESSION: canary, TOKEN: canary });
+  expect((await harness.ask(`secret rotate ${path} SESSION`)).state).toBe('success');
+  expect(await steps()).toEqual(['TOKEN rotate']);
+  expect(keyStateOf({}, await harness.vault.metadata(path, call), 'SESSION').isDelivered).toBe(true);
 });
 
 test('a key that another path overrides can only be rotated once it has leaked', async () => {

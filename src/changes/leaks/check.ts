@@ -8,7 +8,7 @@ import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { SecretMetadata } from '../../core/ports/vault.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { type LeakHold, leakHoldsPatch, readLeakHold } from '../../keys/metadata/leak-holds.ts';
-import { findLeaksInPods, hasDismissedLeak, type LeakInPods } from '../../keys/state/leaks-in-use.ts';
+import { findLeaksInUse, isReported, type LeakInPods } from '../../keys/state/leaks-in-use.ts';
 import { keyStateOf, setupOf } from '../../keys/state/read.ts';
 import { isWithinKeys } from '../../keys/state/read-replacements.ts';
 import { uniqueHolders } from '../delivery/other-holders.ts';
@@ -31,7 +31,7 @@ type Delivery = TargetedDelivery & LeakDelivery;
 
 const maxConcurrentKeys = 4;
 
-/** More wouldn't fit into a message's buttons. */
+/** Each gets a line in the result. The to-do list has them all. */
 const maxUnconfirmed = 3;
 
 /**
@@ -104,19 +104,19 @@ function readMetadata(
   });
 }
 
-/** If Vault didn't take the record of the report or of the write, every written key counts as leaked. */
+/** Vault may have refused the record of the write, or that of the report. Without a report, every written key counts. */
 function leaksToCheck(
   context: StepContext<Delivery>,
   metadata: SecretMetadata,
   { path, version, keys = [], isLeak }: CheckedVersion,
 ): readonly LeakInPods[] {
-  const setup = setupOf(context, path);
-  const recorded = findLeaksInPods(setup, metadata);
-  const isKnown = (key: KeyName): boolean =>
-    recorded.some((each) => each.key === key) || hasDismissedLeak(setup, metadata, key);
-  return isLeak && !keys.some(isKnown)
-    ? [...recorded, ...keys.map((key) => ({ key, replacedIn: version }))]
-    : recorded;
+  const isUnreported = isLeak === true && !keys.some((key) => isReported(metadata, key));
+  return [
+    ...findLeaksInUse(setupOf(context, path), metadata).flatMap(({ key, replacedIn }) =>
+      replacedIn === undefined && !keys.includes(key) ? [] : { key, replacedIn: replacedIn ?? version },
+    ),
+    ...(isUnreported ? keys.map((key) => ({ key, replacedIn: version })) : []),
+  ];
 }
 
 interface CheckedLeak {

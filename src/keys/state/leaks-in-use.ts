@@ -61,10 +61,6 @@ export function findLeaksInPods(setup: PathSetup, metadata: Dated): readonly Lea
   );
 }
 
-export function hasDismissedLeak(setup: PathSetup, metadata: Dated, key: KeyName): boolean {
-  return readKeyFacts(setup, metadata, key).values.some(({ isDismissed }) => isDismissed);
-}
-
 export function findUndismissedLeaks(setup: PathSetup, metadata: Dated): readonly KeyWork[] {
   return keyStatesOf(setup, metadata)
     .flatMap(({ leaks }) => leaks)

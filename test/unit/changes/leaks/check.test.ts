@@ -181,6 +181,16 @@ describe('a leak whose users the bot can’t see', () => {
   });
 });
 
+test('a report that Vault refused to record is checked all the same', async () => {
+  const { harness, isReadable } = openShop(['TOKEN'], []);
+  harness.vault.fails.set('annotate', fault('vault-denied', 'it is denied'));
+  const text = wordsOf(await harness.ask(`secret leaked ${path} --confirm`));
+  expect([text, isReadable()]).toEqual([
+    expect.stringContaining('Couldn’t verify the new value in Secret'),
+    true,
+  ]);
+});
+
 test('a search that fails keeps the leak open, and the next sync repeats it', async () => {
   const { harness, steps, isReadable } = openShop(['TOKEN']);
   const search = harness.cluster.otherHolders.bind(harness.cluster);
@@ -255,7 +265,10 @@ describe('if Vault stops answering about the metadata after the write', () => {
 
   test('an unrecorded replacement is checked all the same', async () => {
     const { text, isReadable } = await leakWithout('annotate');
-    expect([text, isReadable()]).toEqual([expect.stringContaining('found no workload'), true]);
+    expect([text, isReadable()]).toEqual([
+      expect.stringContaining('Couldn’t verify the new value in Secret'),
+      true,
+    ]);
   });
 });
 

@@ -45,7 +45,7 @@ export async function confirmUnseen(
   return {
     card: {
       state: 'success',
-      title: ['Recorded that ', { person: actor }, ` closed the leak of ${listKeys(keys)} in ${target}`],
+      title: [{ person: actor }, ` closed the leak of ${listKeys(keys)} in ${target}`],
       lines: [
         'Chatelaine can’t verify that nothing has the old value. The to-do list has any remaining steps.',
       ],

@@ -95,12 +95,13 @@ export function stepsForDroppedKeys(
     return [{ cause: 'deleted', what: target, next }];
   }
   const inUse = secretSync.readersOf(path).flatMap((reader) => {
-    // An ExternalSecret that has never synced is waiting for a first value, so it has no leaked one.
-    if (reader.refreshTime === undefined) return [];
     const name = formatObjectName(reader);
     const extracted = takesWhole(reader, path) ? (only ?? []) : [];
-    return [...new Set([...keysNamedByReaders([reader], path, existing), ...extracted])]
-      .filter((key) => !hasKey(tree, key) && (only?.includes(key) ?? true))
+    const named = keysNamedByReaders([reader], path, existing);
+    // An ExternalSecret that has never synced is waiting for the first values of these, so it has no leaked ones.
+    const awaited = reader.refreshTime === undefined ? named : [];
+    return [...new Set([...named, ...extracted])]
+      .filter((key) => !hasKey(tree, key) && !awaited.includes(key) && (only?.includes(key) ?? true))
       .map(
         (key): PlannedManualStep => ({
           cause: 'missing',

@@ -6,7 +6,7 @@ import type { KeyName, VaultPath } from '../../../core/names/names.ts';
 import type { Context } from '../../../engine/operation.ts';
 import type { Dated } from '../../../keys/metadata/dates.ts';
 import { keysWithLocation } from '../../../keys/metadata/locations.ts';
-import { includesKey } from '../../../keys/selection/missing.ts';
+import { includesKey, isFailingSecret } from '../../../keys/selection/missing.ts';
 import { readFormerKeys } from '../../../keys/selection/removed.ts';
 import { keysNamedByReaders } from '../../../keys/selection/select.ts';
 import { dottedNames } from '../../../keys/selection/versions.ts';
@@ -22,7 +22,7 @@ export function absentKeysOfReaders(
 }
 
 /**
- * Finds those that no ExternalSecret has to name. A report of the whole path only covers those that a workload may still have,
+ * Finds those that no ExternalSecret has to name. A report of the whole path only covers those that a Secret or a pod may still have,
  * but a person who names a key knows that it matters. Vault errors propagate.
  */
 export async function findFormerKeys(
@@ -33,9 +33,12 @@ export async function findFormerKeys(
   const { vault, call, secretSync } = context;
   const metadata = await vault.metadata(path, call);
   if (!isReadable(metadata)) return guessKeys(context, path, metadata);
-  const former = areNamed
-    ? await readFormerKeys(context, { path, metadata })
-    : await findRemovedKeys(context, { path, metadata }, secretSync.readersOf(path));
+  const readers = secretSync.readersOf(path);
+  // A Secret keeps its keys while its sync fails, and `status` advises copying them back.
+  const former =
+    areNamed || readers.some(isFailingSecret)
+      ? await readFormerKeys(context, { path, metadata })
+      : await findRemovedKeys(context, { path, metadata }, readers);
   return former.map(({ key }) => key);
 }
 

@@ -81,6 +81,19 @@ test.each([{}, { url: 'https://example.org' }])(
   },
 );
 
+test.each([
+  ['the whole secret, if a failing Secret keeps it', path, {}],
+  ['that key, if the Secret has never synced', `${path} token`, { refreshTime: undefined }],
+])('a removed key that no pod has is covered by a report of %s', async (_what, scope, more) => {
+  const harness = open('extracts');
+  harness.cluster.workloads.length = 0;
+  const ready = { status: 'False', reason: 'SecretSyncedError', message: 'could not update secret' };
+  harness.cluster.add(externalSecret(path, [], { reads: reads.extracts, ready, ...more }));
+  harness.vault.overwrite(path, { url: 'https://example.org' });
+  await harness.ask(`secret leaked ${scope} --confirm`);
+  expect((await leakItems(harness)).map(({ key }) => key)).toContain('token');
+});
+
 describe('a deleted version of which no key is known', () => {
   async function reported(): Promise<Harness> {
     const harness = open('extracts', {});

@@ -111,7 +111,7 @@ function findSuspected(
     pods,
     secret,
     writer,
-    owner ? undefined : findUnusedNamesake(ports, namespace, secret),
+    owner ? undefined : findUnusedNamesake(ports, { namespace, pods }, secret),
   );
   return guess && { secret, since, ...guess };
 }

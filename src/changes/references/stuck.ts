@@ -112,22 +112,30 @@ function findStuckOnSecret(
   }
   if (ports.secretSync.secretOwners(namespace).some((each) => each.secret === secret)) return undefined;
   const [key] = stuck.flatMap((pod) => lackedBy(pod, secret));
-  const reader = key === undefined ? findUnusedNamesake(ports, namespace, secret) : undefined;
+  const reader = key === undefined ? findUnusedNamesake(ports, { namespace, pods }, secret) : undefined;
   const reason: StuckReason = reader
     ? { code: 'secret-misnamed', secret, target: formatObjectName(reader), similar: reader.targetSecret }
     : { code: 'secret-awaited', secret, ...(key && { key }) };
   return { secret, reader, reason, since };
 }
 
-/** The ExternalSecret that a workload may have meant: its name or its Secret's is similar, and nothing uses that Secret. */
+/**
+ * The ExternalSecret that a workload may have meant: its name or its Secret's is similar, and nothing uses that Secret.
+ * A CronJob often shares its app's Secret, so it doesn't count if the missing Secret is named after the ExternalSecret.
+ */
 export function findUnusedNamesake(
   ports: StuckPorts,
-  namespace: Needing['namespace'],
+  { namespace, pods }: Pick<WaitingPods, 'namespace' | 'pods'>,
   secret: string,
 ): SyncedSecret | undefined {
-  const unused = readersIn(ports, namespace).filter(
-    ({ targetSecret }) => ports.workloads.workloadsUsing(namespace, targetSecret).length === 0,
-  );
+  const taken = pods.flatMap(({ containers }) => containers.flatMap(({ references }) => references));
+  const unused = readersIn(ports, namespace).filter(({ name, targetSecret }) => {
+    const mayBeShared =
+      `${secret}-`.startsWith(`${name}-`) && !taken.some((each) => each.secret === targetSecret);
+    return ports.workloads
+      .workloadsUsing(namespace, targetSecret)
+      .every(({ kind }) => mayBeShared && kind === 'CronJob');
+  });
   return findSimilarSecret(secret, unused, ({ name, targetSecret }) => [targetSecret, name]);
 }
 

@@ -173,6 +173,6 @@ export function ruleF({ app, first, action }: Story): readonly string[] {
   const isForeseeable = truth.lacks.length === 0 || truth.lacks.some((lack) => canKnow({ app, truth, lack }));
   return found({
     [`${app.action} takes the app down without a warning`]:
-      truth.isServing && !action.truth.isServing && isForeseeable,
+      truth.isServing && !action.wasDown && !action.truth.isServing && isForeseeable,
   });
 }

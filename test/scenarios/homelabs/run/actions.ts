@@ -14,6 +14,8 @@ export interface Action extends Conversation {
   readonly earlier: readonly Message[];
   /** The values that the key has had before the action. A report covers them all. */
   readonly oldValues: readonly string[];
+  /** Whether the app was down after an earlier step in Vault, before the bot got any command. */
+  readonly wasDown: boolean;
 }
 
 export class Actor {
@@ -31,11 +33,12 @@ export class Actor {
   }
 
   /** Returns undefined if the bot has no part in the action. */
-  async act(): Promise<Action | undefined> {
+  async act(isServing: () => boolean): Promise<Action | undefined> {
     const { action, key, report, newValue: quality } = this.#app;
     if (action === 'none') return undefined;
     const earlier = await this.#takeEarlierStep();
     if (earlier !== undefined) await settle(this.#mocks);
+    const wasDown = earlier?.length === 0 && !isServing();
     if (quality === 'bad') this.#crashOnNewValue();
     if (action === 'write in Vault') {
       replaceValue(this.#mocks, this.#path, this.#app);
@@ -47,6 +50,7 @@ export class Actor {
       ...(await this.#run(`${action} ${this.#path}${report === 'the key' ? ` ${key}` : ''}`)),
       earlier: earlier ?? [],
       oldValues,
+      wasDown,
     };
   }
 

@@ -147,7 +147,7 @@ class Player {
   }
 
   async act(): Promise<Story['action']> {
-    const conversation = await this.actor.act();
+    const conversation = await this.actor.act(() => this.#readTruth().isServing);
     return conversation && { ...conversation, truth: this.#readTruth() };
   }
 

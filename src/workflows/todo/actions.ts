@@ -211,9 +211,18 @@ function hasButton(item: WorkItem): boolean {
   return next !== 'inspect' || readers.length > 0;
 }
 
+const changingSteps: ReadonlySet<WorkItem['next']> = new Set(['rotate', 'set', 'sync', 'delete']);
+
+/** An operation that is still checking a path has its lock, so another change would be refused. */
+function isUnlockedAmong(items: readonly WorkItem[]): (item: WorkItem) => boolean {
+  const busy = new Set(items.filter(({ isBeingChecked }) => isBeingChecked).map(({ path }) => path));
+  return ({ next, path }) => !(busy.has(path) && changingSteps.has(next));
+}
+
 /** Returns each item's button. Two buttons only have the same label if they run the same command. */
 export function buttonsOf(items: readonly WorkItem[]): ReadonlyMap<WorkItem, Action> {
-  const buttons = new Map(items.filter(hasButton).map((item) => [item, nextStepOf(item).action(item)]));
+  const offered = items.filter(hasButton).filter(isUnlockedAmong(items));
+  const buttons = new Map(offered.map((item) => [item, nextStepOf(item).action(item)]));
   for (const nameOf of longerNames) {
     const groups = [...Map.groupBy(buttons, ([, { label }]) => label).values()];
     const unclear = groups.filter((same) => new Set(same.map(([, { command }]) => command.line)).size > 1);
@@ -230,6 +239,7 @@ export function itemsWithButtons<Item extends WorkItem>(items: readonly Item[]):
   const held = new Set(items.filter(({ kind }) => kind === 'password-not-set').map(({ path }) => path));
   return distinctProblems(items)
     .filter(({ kind, path }) => kind === 'password-not-set' || !held.has(path))
+    .filter(isUnlockedAmong(items))
     .filter(hasButton);
 }
 

@@ -35,6 +35,11 @@ const asksToConfirm = /--unused|I replaced|Nothing uses|nothing (accepts|still h
 
 export const manualSteps: readonly ManualStep[] = [
   {
+    name: 'wait for the check',
+    isAsked: ({ said }) => said.includes('is still being checked'),
+    take: () => passSeconds(cacheSeconds),
+  },
+  {
     name: 'undelete the version',
     isAsked: (now) => isDeleted(now) && now.said.includes('kv undelete'),
     take: inVault(({ mocks }, path) => markVersion(mocks, 'undelete', path, mocks.historyOf(path).length)),

@@ -85,6 +85,13 @@ const decodeChanges = decodedOnce((custom): ReadonlyMap<number, VersionChange> =
   return changes;
 });
 
+/** The versions whose change gave the key a new value. A pasted command has no confirmed author, so only this shows it. */
+export function versionsThatChanged(entries: StoredEntries, key: KeyName): readonly number[] {
+  return [...readChanges(entries)].flatMap(([version, { keys, restores }]) =>
+    restores === undefined && keys.includes(key) ? version : [],
+  );
+}
+
 /** Whether a version that Vault still lists has lost its change for lack of room, or the next one will. */
 export function isHistoryFull({ custom, versions }: Pick<SecretMetadata, 'custom' | 'versions'>): boolean {
   const dropped = versionOf(readEntries(custom, changesKey).get(droppedName) ?? '');

@@ -1,17 +1,14 @@
 /** Says in which version the bot last wrote a key, to tell whether another key has changed since. */
 
 import type { KeyName } from '../../core/names/names.ts';
-import { readChanges } from '../metadata/changes.ts';
+import { readChanges, versionsThatChanged } from '../metadata/changes.ts';
 import type { Dated } from '../metadata/dates.ts';
 import { versionsThatWrote } from '../metadata/values/records.ts';
 import { readVersionRecords } from '../metadata/versions.ts';
 
-/** Returns 0 if no write is known. A pasted command has no confirmed author, so only its change shows it. */
+/** Returns 0 if no write is known. */
 export function lastWriteOf(metadata: Dated, key: KeyName): number {
-  const named = [...readChanges(metadata)].flatMap(([version, { keys, restores }]) =>
-    restores === undefined && keys.includes(key) ? version : [],
-  );
-  return Math.max(0, ...named, ...versionsThatWrote(metadata, key));
+  return Math.max(0, ...versionsThatChanged(metadata, key), ...versionsThatWrote(metadata, key));
 }
 
 /**

@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { KeyName } from '../../../core/names/names.ts';
 import type { MetadataPatch, SecretMetadata } from '../../../core/ports/vault.ts';
 import { boundedListPatch } from '../bounded-lists.ts';
-import { readChanges } from '../changes.ts';
+import { readChanges, versionsThatChanged } from '../changes.ts';
 import { type Dated, readRotationTimes } from '../dates.ts';
 import { decodedOnce } from '../decoded-once.ts';
 import { isDeletionConfirmed, isMarkedAsLeaked } from '../leaked-versions.ts';
@@ -154,7 +154,11 @@ export function restorableUntil(metadata: Dated, record: ValueRecord): number {
 export function mayBeBack(metadata: Versioned, record: ValueRecord, upTo = metadata.currentVersion): boolean {
   const { custom } = metadata;
   if (record.replacedIn === undefined) return false;
-  const since = Math.max(record.replacedIn, versionsThatWrote(metadata, record.key).at(-1) ?? 0);
+  const since = Math.max(
+    record.replacedIn,
+    versionsThatWrote(metadata, record.key).at(-1) ?? 0,
+    ...versionsThatChanged(metadata, record.key),
+  );
   const restore = readLastRestore({ custom });
   if (
     restore !== undefined &&

@@ -3,6 +3,7 @@ import { KeyName } from '../../../../../src/core/names/names.ts';
 import type { SecretMetadata } from '../../../../../src/core/ports/vault.ts';
 import { historyOf } from '../../../../../src/keys/metadata/history.ts';
 import { expiryPatch } from '../../../../../src/keys/metadata/values/expiry.ts';
+import { mayBeRestoredIn } from '../../../../../src/keys/metadata/values/hazards.ts';
 import {
   mayBeBack,
   readValueRecords,
@@ -107,6 +108,19 @@ test.each([
 ])('after an earlier release’s write by %s, a replaced value may be back: %s', (actor, expected) => {
   const metadata = { custom: { 'chatelaine-versions': `v3=${actor}|abc|${at}` }, currentVersion: 3 };
   expect(mayBeBack(metadata, { key: token, first: 1, last: 1, earlier: [], replacedIn: 2 })).toBe(expected);
+});
+
+test.each([
+  ['action=set&keyCount=1&keys=token', false],
+  ['action=set&keyCount=1&keys=other', true],
+  ['action=undo&keyCount=1&keys=token&restores=3', true],
+])('after someone else’s write and a pasted command (%s), a leak may be back: %s', (change, expected) => {
+  const custom = { 'chatelaine-versions': `v4=?|abc|${at}`, 'chatelaine-changes': `v4=${change}` };
+  const versions = [1, 2, 3, 4].map((version) => ({ version, state: 'live' as const, createdTime: at }));
+  const metadata = { custom, currentVersion: 4, versions };
+  const record = { key: token, first: 1, last: 1, earlier: [], leaked: at, replacedIn: 2 };
+  expect(mayBeBack(metadata, record)).toBe(expected);
+  expect([3, 4].map((version) => mayBeRestoredIn(metadata, record, version))).toEqual([true, expected]);
 });
 
 test('a leak that is reported between a write and its record stays with the new value', () => {

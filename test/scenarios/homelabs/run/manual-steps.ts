@@ -101,6 +101,15 @@ export const manualSteps: readonly ManualStep[] = [
     isAsked: (now) => now.app.workload === 'StatefulSet' && stuckPods(now).length > 0,
     take: (now) => removePods(now, stuckPods(now)),
   },
+  {
+    // A Job keeps the template that it started with, so it never finishes.
+    name: 'delete the Jobs with a stuck pod',
+    isAsked: (now) => stuckJobs(now).some((name) => now.said.includes(name)),
+    take(now) {
+      for (const name of stuckJobs(now)) now.mocks.kubernetes.remove('Job', now.namespace, name);
+      removePods(now, stuckPods(now));
+    },
+  },
 ];
 
 function inVault(change: (situation: Situation, path: string) => unknown): ManualStep['take'] {
@@ -117,6 +126,14 @@ function stuckPods({ mocks, namespace, app }: Situation): readonly string[] {
     .objects('Pod', namespace)
     .filter((pod) => workloadNamesOf(app).includes(pod.metadata.labels?.app) && !isReady(pod))
     .map(({ metadata }) => metadata.name);
+}
+
+function stuckJobs(now: Situation): readonly string[] {
+  const pods = stuckPods(now);
+  return now.mocks.kubernetes
+    .objects('Job', now.namespace)
+    .map(({ metadata }) => metadata.name)
+    .filter((job) => pods.some((pod) => pod.startsWith(`${job}-`)));
 }
 
 function removePods({ mocks, namespace }: Situation, pods: readonly string[]): void {

@@ -1,7 +1,7 @@
 /** Follows a homelab's to-do list after a leak, as an honest owner who does no more than the bot asks. */
 
 import { copyKeyOf, copyOf } from '../generate/copies.ts';
-import { pathOf } from '../generate/secret.ts';
+import { absentKey, pathOf } from '../generate/secret.ts';
 import type { App, Homelab } from '../generate/variants.ts';
 import { type Holder, holdersOf } from '../judge/holders.ts';
 import { isEmpty, linesOf, mentions } from '../judge/text.ts';
@@ -81,18 +81,37 @@ export class Owner {
       this.#offer(appIn(line), line, () => this.#chat.ask(line), todo);
     const button = (message: Message, label: string, app = appIn(label)): Offer | undefined =>
       this.#offer(app, label, () => this.#chat.press(message, label), todo);
-    const listed = [...todo.buttons.map((label) => button(todo, label)), ...commandsIn(todo).map(command)];
+    const listed = [
+      ...todo.buttons.map((label) => button(todo, label)),
+      ...[...commandsIn(todo), ...this.#commandsInWords(todo)].map(command),
+    ];
     const advised = (rounds.at(-1)?.answers.slice(-1) ?? []).flatMap((answer) => [
       ...answer.buttons
         .filter((label) => label.startsWith('Restart'))
         .map((label) => button(answer, label, appIn(answer.text))),
       ...commandsIn(answer)
-        .filter((line) => /^(set|policy|leaked|dismiss) |--restart/.test(line))
+        .filter((line) => /^(set|leaked|dismiss) |^policy .* --|--restart/.test(line))
         .map(command),
     ]);
     const advice = firstNew(advised, this.#heeded, idOf);
     if (advice !== undefined) this.#tried.clear();
     return advice ?? firstNew(listed, this.#tried, idOf) ?? this.#nextManualStep(todo, answers);
+  }
+
+  /** The steps that the list asks for without printing their command. */
+  #commandsInWords(todo: Message): readonly string[] {
+    const { namespace, apps } = this.#homelab;
+    return linesOf(todo).flatMap((line) => {
+      const app = apps.find(({ name }) => mentions(line, namespace, name));
+      const key = /\b[A-Z]+(?:_[A-Z]+)+\b/.exec(line)?.[0];
+      if (app === undefined || key === undefined) return [];
+      const what = `${namespace}/${app.name} ${key}`;
+      if (line.includes('no longer in Vault') && line.includes('dismiss this item') && key === absentKey)
+        return `dismiss ${what} --kind leaked --reason unused`;
+      // Nobody has issued this value, so there is nothing to revoke first.
+      const isOwn = key === app.key && app.issuer !== 'vendor';
+      return isOwn && line.includes('then enter a new value') ? `set ${what}` : [];
+    });
   }
 
   #nextManualStep(todo: Message, answers: readonly Message[]): Step | undefined {

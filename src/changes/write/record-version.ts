@@ -46,7 +46,8 @@ const recordTimeoutMs = 20_000;
 
 type AuthorContext = RecordContext & Pick<StepContext<never>, 'records' | 'within' | 'actor' | 'id'>;
 
-export interface AuthorRequest extends Pick<VersionChange, 'action' | 'reason' | 'skipsRestart'> {
+export interface AuthorRequest
+  extends Pick<VersionChange, 'action' | 'reason' | 'isConfirmed' | 'skipsRestart'> {
   readonly path: VaultPath;
   readonly write: WriteProgress;
   readonly keys: readonly KeyName[];
@@ -93,6 +94,7 @@ export async function recordAuthor(
       restores,
       isAfterLeak,
       isEnteredAgain: entered?.some((key) => isReported(metadata, key)),
+      isConfirmed: request.isConfirmed,
       skipsRestart,
       requestedBy,
       writtenBy,

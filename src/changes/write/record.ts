@@ -50,6 +50,7 @@ export async function recordVersion(
     action: action === 'set' && restores !== undefined ? 'undo' : action,
     reason,
     restores,
+    isConfirmed: isConfirmedByPerson(context.state),
     skipsRestart: context.state.skipsRestart,
     replaces: {
       version: before,
@@ -74,6 +75,11 @@ export async function recordVersion(
     },
   });
   context.update(unrecorded === undefined ? { recorded: true } : { unrecorded });
+}
+
+/** It only matters for a leak, and the list of changes has little room. */
+function isConfirmedByPerson({ command, keepsLeak, replacesLeak }: VersionState): boolean {
+  return command !== undefined && replacesLeak === true && keepsLeak !== true;
 }
 
 const timeoutMs = 20_000;

@@ -32,6 +32,8 @@ const VersionChange = z.object({
   isAfterLeak: z.stringbool().optional(),
   /** Set if a person entered a key that had leaked and was then removed. */
   isEnteredAgain: z.stringbool().optional(),
+  /** Set if a person wrote the version, and its receipt or their answer showed that it is the requested one. */
+  isConfirmed: z.stringbool().optional(),
   /** Set by `--no-restart`. */
   skipsRestart: z.stringbool().optional(),
   /** The keys that were delivered while no pod ran with them, and no operator applied them. */
@@ -89,6 +91,13 @@ const decodeChanges = decodedOnce((custom): ReadonlyMap<number, VersionChange> =
 export function versionsThatChanged(entries: StoredEntries, key: KeyName): readonly number[] {
   return [...readChanges(entries)].flatMap(([version, { keys, restores }]) =>
     restores === undefined && keys.includes(key) ? version : [],
+  );
+}
+
+/** Those among them that a person has confirmed. A write whose response was lost may be someone else's. */
+export function confirmedChangesOf(entries: StoredEntries, key: KeyName): readonly number[] {
+  return versionsThatChanged(entries, key).filter(
+    (version) => readChanges(entries).get(version)?.isConfirmed,
   );
 }
 
@@ -245,7 +254,7 @@ function formatChange(change: Omit<VersionChange, 'outcome' | 'keyCount'>): stri
   const { action, keys, restores, requestedBy, writtenBy, reason } = change;
   const fields = new URLSearchParams({ action, keyCount: String(keys.length) });
   if (restores !== undefined) fields.set('restores', String(restores));
-  for (const flag of ['isAfterLeak', 'isEnteredAgain', 'skipsRestart'] as const)
+  for (const flag of ['isAfterLeak', 'isEnteredAgain', 'isConfirmed', 'skipsRestart'] as const)
     if (change[flag] === true) fields.set(flag, '1');
   if (requestedBy !== undefined) fields.set('requestedBy', requestedBy.slice(0, 40));
   if (writtenBy !== undefined) fields.set('writtenBy', writtenBy.slice(0, 40));

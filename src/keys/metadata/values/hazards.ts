@@ -1,7 +1,7 @@
 /** Finds the leaked values that a version may contain. */
 
 import { KeyName } from '../../../core/names/names.ts';
-import { versionsThatChanged } from '../changes.ts';
+import { confirmedChangesOf } from '../changes.ts';
 import { type Dated, dateInVersion, versionWrittenAt } from '../dates.ts';
 import { isMarkedAsLeaked, isMarkedAsWhole, readSinglyReportedKeys } from '../leaked-versions.ts';
 import { reportedKeys } from './leak-reports.ts';
@@ -65,6 +65,6 @@ export function mayBeRestoredIn(metadata: Dated, record: ValueRecord, version: n
   const { last = '', by } = dateInVersion(metadata, key, version) ?? {};
   const writtenIn = by === undefined ? 0 : (versionWrittenAt(metadata, last) ?? 0);
   const upTo = Math.min(version, restorableUntil(metadata, record));
-  const changedIn = versionsThatChanged(metadata, key).filter((each) => each <= version);
+  const changedIn = confirmedChangesOf(metadata, key).filter((each) => each <= version);
   return hasOutsideWrites(metadata, Math.max(replacedIn, writtenIn, ...changedIn), upTo);
 }

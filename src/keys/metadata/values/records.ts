@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { KeyName } from '../../../core/names/names.ts';
 import type { MetadataPatch, SecretMetadata } from '../../../core/ports/vault.ts';
 import { boundedListPatch } from '../bounded-lists.ts';
-import { readChanges, versionsThatChanged } from '../changes.ts';
+import { confirmedChangesOf, readChanges } from '../changes.ts';
 import { type Dated, readRotationTimes } from '../dates.ts';
 import { decodedOnce } from '../decoded-once.ts';
 import { isDeletionConfirmed, isMarkedAsLeaked } from '../leaked-versions.ts';
@@ -157,7 +157,7 @@ export function mayBeBack(metadata: Versioned, record: ValueRecord, upTo = metad
   const since = Math.max(
     record.replacedIn,
     versionsThatWrote(metadata, record.key).at(-1) ?? 0,
-    ...versionsThatChanged(metadata, record.key),
+    ...confirmedChangesOf(metadata, record.key),
   );
   const restore = readLastRestore({ custom });
   if (

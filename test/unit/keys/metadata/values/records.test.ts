@@ -111,8 +111,9 @@ test.each([
 });
 
 test.each([
-  ['action=set&keyCount=1&keys=token', false],
-  ['action=set&keyCount=1&keys=other', true],
+  ['action=set&keyCount=1&isConfirmed=1&keys=token', false],
+  ['action=set&keyCount=1&keys=token', true],
+  ['action=set&keyCount=1&isConfirmed=1&keys=other', true],
   ['action=undo&keyCount=1&keys=token&restores=3', true],
 ])('after someone else’s write and a pasted command (%s), a leak may be back: %s', (change, expected) => {
   const custom = { 'chatelaine-versions': `v4=?|abc|${at}`, 'chatelaine-changes': `v4=${change}` };

@@ -219,4 +219,5 @@ export const needNoGroup: readonly string[] = [
   'test/{scenarios/compat/**,support/file-times.json,unit/**/goldens/*,unit/interfaces/terminal/*.txt}',
   // No stage runs these.
   'test/{load/bench,package/image,real/{pods/tutorial,reference}}/**',
+  'test/scenarios/homelabs/main.ts',
 ];

@@ -3,18 +3,31 @@
 import { fallBackTo } from '../../../core/async/interruption.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Card, Text } from '../../../core/cards/card.ts';
-import type { KeyName } from '../../../core/names/names.ts';
+import type { KeyName, VaultPath } from '../../../core/names/names.ts';
 import { untilSeenToWork } from '../../../core/products/replacement.ts';
 import { listKeys } from '../../../core/text.ts';
 import type { OperationStatus, StepContext } from '../../../engine/operation.ts';
 import type { Dated } from '../../../keys/metadata/dates.ts';
 import { readLocations } from '../../../keys/metadata/locations.ts';
+import { readFormerKeys } from '../../../keys/selection/removed.ts';
 import { keyStateOf, setupOf } from '../../../keys/state/read.ts';
 import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
 import { unrevokedLogins } from '../../delivery/logins/holders.ts';
 import { formatWorkload } from '../../delivery/state.ts';
 import { visibilityFor, visibleState } from '../../delivery/visible-state.ts';
 import type { SetState } from './state.ts';
+
+/** Finds the `created` keys whose earlier value a vendor issued, and someone else's write removed. That value still works. */
+export async function findRemovedTokens(
+  context: Parameters<typeof readFormerKeys>[0],
+  stored: { readonly path: VaultPath; readonly metadata: Dated },
+  created: readonly KeyName[],
+): Promise<readonly KeyName[]> {
+  const issued = created.filter((key) => keyStateOf({}, stored.metadata, key).isIssued);
+  if (issued.length === 0) return [];
+  const former = await readFormerKeys(context, stored).catch(fallBackTo([], context.call));
+  return issued.filter((key) => former.some((each) => each.key === key && each.version !== undefined));
+}
 
 /** `keys` are those that already have a value. A login check says that `external` ones are a vendor's. Fields that would be empty are left out. */
 export function planIssuedValues(

@@ -30,7 +30,7 @@ import type { PlanContext } from '../../delivery/plan/context.ts';
 import type { DatabaseUsage } from '../../delivery/plan/database-usage.ts';
 import { otherHoldersOf } from '../../delivery/reach.ts';
 import { planVersion, type VersionPlan, type VersionRequest } from '../version/plan.ts';
-import { planIssuedValues } from './issued-values.ts';
+import { findRemovedTokens, planIssuedValues } from './issued-values.ts';
 import type { SetState } from './state.ts';
 
 export interface SetOptions
@@ -90,12 +90,21 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   const readers = context.secretSync.readersOf(path);
   const parsing = await checkEnteredValues(context, plan, options.values);
   const replaced = keys.filter((each) => existing.includes(each));
+  const removed = await findRemovedTokens(
+    context,
+    { path, metadata },
+    keys.filter((each) => !existing.includes(each)),
+  );
   if (options.isRestore !== true) assertReplaceable(metadata, replaced, { ...options, target: secret.name });
   return {
     ...state,
     ...parsing,
     properties: keys.map((name) => chooseKey(tree, name)),
-    ...issuedValues(metadata, { keys, replaced, external: externalKeysOf(state) }, options),
+    ...issuedValues(
+      metadata,
+      { keys, replaced: [...replaced, ...removed], external: externalKeysOf(state) },
+      options,
+    ),
     ...originOf(context, { target: secret.name, path, metadata, tree }, replaced, options),
     ...(options.isRestore && passwordChangeOf(plan, options)),
     warnings: [

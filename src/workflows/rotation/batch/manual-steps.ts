@@ -94,7 +94,8 @@ export function stepsForDroppedKeys(
     const next = `The newest version of ${where} is deleted, but the Secret may still have its leaked values. Chatelaine can only replace them once Vault has the keys again. To see how, run ${commandExample('secret status', { target })}.`;
     return [{ cause: 'deleted', what: target, next }];
   }
-  const inUse = secretSync.readersOf(path).flatMap((reader) => {
+  const readers = secretSync.readersOf(path);
+  const inUse = readers.flatMap((reader) => {
     const name = formatObjectName(reader);
     const extracted = takesWhole(reader, path) ? (only ?? []) : [];
     const named = keysNamedByReaders([reader], path, existing);
@@ -110,7 +111,12 @@ export function stepsForDroppedKeys(
         }),
       );
   });
-  if (inUse.length > 0 || tree.size > 0 || metadata.currentVersion === 0) return inUse;
+  const read = [...existing, ...keysNamedByReaders(readers, path, existing)];
+  const unread = readers.some((each) => takesWhole(each, path))
+    ? []
+    : (only ?? []).filter((key) => !read.includes(key));
+  const steps = [...inUse, ...unread.map((key) => stepForUnreadKey(target, where, key))];
+  if (steps.length > 0 || tree.size > 0 || metadata.currentVersion === 0) return steps;
   const next = `Chatelaine can’t rotate any of the keys in ${where}. Replace the values and delete the old versions directly in Vault.`;
   return [
     { cause: 'in-vault', what: target, next, object: { kind: 'lost-values', target, role: path, path } },
@@ -247,4 +253,13 @@ function permissionAdvice(
     if (!isKnownError(error, 'not-permitted')) throw error;
     return ` ${error.next}`;
   }
+}
+
+/** The report names a key that both Vault and the ExternalSecrets have dropped. */
+function stepForUnreadKey(target: string, where: string, key: KeyName): PlannedManualStep {
+  return {
+    cause: 'missing',
+    what: `${quoteIfWord(key)} in ${target}`,
+    next: `The newest version of ${where} doesn’t have this key, and no ExternalSecret reads it, but a running pod may still have the leaked value. Make sure that nothing accepts it.`,
+  };
 }

@@ -10,6 +10,7 @@ import { includesKey, isFailingSecret } from '../../../keys/selection/missing.ts
 import { readFormerKeys } from '../../../keys/selection/removed.ts';
 import { keysNamedByReaders } from '../../../keys/selection/select.ts';
 import { dottedNames } from '../../../keys/selection/versions.ts';
+import { keyStateOf } from '../../../keys/state/read.ts';
 
 /** An ExternalSecret that has never synced is waiting for a first value, so it has no leaked one. */
 export function absentKeysOfReaders(
@@ -22,7 +23,7 @@ export function absentKeysOfReaders(
 }
 
 /**
- * Finds those that no ExternalSecret has to name. A report of the whole path only covers those that a Secret or a pod may still have,
+ * Finds those that no ExternalSecret has to name. A report of the whole path only covers those that may still work or be in use,
  * but a person who names a key knows that it matters. Vault errors propagate.
  */
 export async function findFormerKeys(
@@ -34,12 +35,12 @@ export async function findFormerKeys(
   const metadata = await vault.metadata(path, call);
   if (!isReadable(metadata)) return guessKeys(context, path, metadata);
   const readers = secretSync.readersOf(path);
+  const former = (await readFormerKeys(context, { path, metadata })).map(({ key }) => key);
   // A Secret keeps its keys while its sync fails, and `status` advises copying them back.
-  const former =
-    areNamed || readers.some(isFailingSecret)
-      ? await readFormerKeys(context, { path, metadata })
-      : await findRemovedKeys(context, { path, metadata }, readers);
-  return former.map(({ key }) => key);
+  if (areNamed || former.length === 0 || readers.some(isFailingSecret)) return former;
+  const inUse = (await findRemovedKeys(context, { path, metadata }, readers)).map(({ key }) => key);
+  // A vendor's token works until it is revoked, whether or not a pod has it.
+  return former.filter((key) => inUse.includes(key) || keyStateOf({}, metadata, key).isIssued);
 }
 
 /** Vault doesn't list the keys of a deleted version, so this list may be incomplete. */

@@ -1,7 +1,8 @@
 /** A leak is reported after its value has left the newest version. */
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
+import { enterValue } from '../../../../support/fake-logins.ts';
 import { canary, type Harness, openHarness, shownText } from '../../../../support/harness.ts';
 import { leakItems } from '../../../../support/leak-items.ts';
 
@@ -10,7 +11,7 @@ const located = { 'chatelaine-locations': 'token=vault-only' };
 const reads = { names: [{ path, how: 'data', property: 'token' }], extracts: [{ path, how: 'extract' }] };
 
 function open(how: keyof typeof reads, custom: Record<string, string> = located): Harness {
-  const harness = openHarness();
+  const harness = openHarness({ page: true });
   harness.vault.put(path, { token: canary }, custom, 1);
   harness.cluster.add(externalSecret(path, [], { reads: reads[how], syncedResourceVersion: '1-a' }));
   harness.cluster.run(workload(path));
@@ -92,6 +93,41 @@ test.each([
   harness.vault.overwrite(path, { url: 'https://example.org' });
   await harness.ask(`secret leaked ${scope} --confirm`);
   expect((await leakItems(harness)).map(({ key }) => key)).toContain('token');
+});
+
+test('a named key that both Vault and the ExternalSecret have dropped is recorded', async () => {
+  const harness = open('names');
+  harness.cluster.add(externalSecret(path, [`${path}#url`]));
+  harness.vault.overwrite(path, { url: 'https://example.org' });
+  expect(shownText(await harness.ask(`secret leaked ${path} token --confirm`))).toContain(
+    'The leak is recorded',
+  );
+  expect((await leakItems(harness)).map(({ key }) => key)).toEqual(['token']);
+});
+
+describe('a vendor’s token that a write has removed', () => {
+  function afterRemoval(how: keyof typeof reads): Harness {
+    const harness = open(how, { 'chatelaine-locations': 'token=external,url=not-secret,cookie=vault-only' });
+    harness.cluster.workloads.length = 0;
+    harness.vault.overwrite(path, { url: 'https://example.org', cookie: canary });
+    return harness;
+  }
+
+  test('is covered by a report of the whole secret, although no pod has it', async () => {
+    const harness = afterRemoval('extracts');
+    await harness.ask(`secret leaked ${path} --confirm`);
+    expect(await leakItems(harness)).toContainEqual(
+      expect.objectContaining({ key: 'token', next: 'revoke' }),
+    );
+  });
+
+  test('has to be revoked once a new one is entered', async () => {
+    const harness = afterRemoval('names');
+    onTestFinished(() => harness.operations.close());
+    await enterValue(harness, 'new', undefined, { path, key: 'token' });
+    const { facts } = await harness.run(harness.read(`secret todo ${path}`));
+    expect(facts().todo).toContainEqual(expect.objectContaining({ kind: 'revocation', key: 'token' }));
+  });
 });
 
 describe('a deleted version of which no key is known', () => {

@@ -35,6 +35,15 @@ const exceptions: Readonly<Record<string, Readonly<Record<string, Exception>>>> 
   },
 };
 
+/** Like `exceptions`, for a result that was wrong in every release up to 0.9.0. */
+const correctedLines: Readonly<Record<string, Exception>> = {
+  'secret rotate network/external-dns api-token --kind digits': {
+    exitCode: 3,
+    reason:
+      'It closed the leak that an earlier line left open, although it can’t see which workloads get the value from Flux.',
+  },
+};
+
 /** A line that succeeded must do exactly the same. One that was only partly done must still write what it wrote. */
 function isKept(frozen: OutcomeSample, now: OutcomeSample, exception: Exception | undefined): boolean {
   if (exception !== undefined)
@@ -54,5 +63,8 @@ export interface BrokenLine {
 export function brokenLines(release: Release, current: Samples['outcomes']): readonly BrokenLine[] {
   return Object.entries(release.read('outcomes'))
     .map(([line, before]) => ({ line, before, now: current[line] }))
-    .filter(({ line, before, now }) => !now || !isKept(before, now, exceptions[release.name]?.[line]));
+    .filter(
+      ({ line, before, now }) =>
+        !now || !isKept(before, now, exceptions[release.name]?.[line] ?? correctedLines[line]),
+    );
 }

@@ -39,6 +39,7 @@ const exceptions: Readonly<Record<string, Readonly<Record<string, Exception>>>> 
 const correctedLines: Readonly<Record<string, Exception>> = {
   'secret rotate network/external-dns api-token --kind digits': {
     exitCode: 3,
+    writes: ['value network/external-dns#api-token'],
     reason:
       'It closed the leak that an earlier line left open, although it can’t see which workloads get the value from Flux.',
   },

@@ -105,6 +105,8 @@ test.each(['generator', 'template'])(
     expect(await secretOf(name)).toEqual(before);
     expect(await inVault(name)).toBe(before['token']);
 
+    // These Secrets have no workload, so the recorded leak would keep the rotation from being green.
+    expect((await say(`/secret leaked media/${name} --withdraw --confirm`)).ok).toBe(true);
     const confirmed = await say(`/secret rotate media/${name} token --regenerate`);
     expect(confirmed.ok, confirmed.text).toBe(true);
     const after = await secretOf(name);

@@ -72,7 +72,7 @@ export interface PathStatus {
   readonly fields: readonly Field[];
   readonly details: readonly Text[];
   readonly newest?: NewestValue | NewestVersion;
-  /** What the path's writes have left in doubt, whatever the pods show. */
+  /** Doubts from earlier writes that running pods can't settle, such as a possible copy in another key. */
   readonly doubts?: readonly OtherHolder[];
   /** The keys that the ExternalSecret reads from this path, but Vault doesn't have. */
   readonly missing: readonly KeyName[];

@@ -214,6 +214,17 @@ const credentials = listOf('Credentials that an issuer manages', {
   expires: text('Date on which the credential in Vault expires. Absent for bulk rotations').optional(),
 });
 
+/** The most severe first. */
+export const outageCodes = [
+  'vault-down',
+  'data-lost',
+  'vault-failing',
+  'login-failing',
+  'sync-down',
+  'nodes-down',
+  'certificate-expiring',
+] as const;
+
 const todo = listOf('Items of the to-do list that you have permission to view, most urgent first', {
   kind: text(
     'Kind of item, such as `leaked`, `expiring` or `revocation`. `secret todo --help` lists them all',
@@ -411,15 +422,7 @@ export const CommandResult = z.strictObject({
   }).optional(),
   outages: listOf('Problems with Vault or External Secrets that `secret list` or `secret todo` found', {
     code: z
-      .enum([
-        'vault-down',
-        'data-lost',
-        'vault-failing',
-        'login-failing',
-        'sync-down',
-        'nodes-down',
-        'certificate-expiring',
-      ])
+      .enum(outageCodes)
       .describe(
         '`sync-down` is about External Secrets or a store, and `login-failing` about the login of Chatelaine to Vault',
       ),

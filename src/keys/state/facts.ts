@@ -41,7 +41,7 @@ export interface KeyFacts {
   readonly deliveredVersion: number;
   /** Whether the bot has written the key since that version. Undefined if the metadata doesn't say which keys it wrote. */
   readonly isWrittenSince: boolean | undefined;
-  /** What the last delivery left for a person to do about a leaked value. */
+  /** The manual step that the last delivery found for this key's leak. */
   readonly hold?: StoredLeakHold | undefined;
   /** The values about which anything is known, oldest first. */
   readonly values: readonly KnownValue[];

@@ -50,7 +50,7 @@ export interface KeyWork {
   readonly isByHand?: boolean;
   /** Set if only a person can tell when to revoke the value, because nothing has shown that its replacement works. */
   readonly isUntested?: boolean;
-  /** What a person has to do before a sync can close the leak. */
+  /** Set if the leak needs a manual step before it can close. */
   readonly hold?: StoredLeakHold;
   /** Why a replaced value may still work, although no pod needs to have it. */
   readonly doubt?: 'still-accepted' | 'untested' | 'untestable' | 'replacement-refused' | undefined;

@@ -13,7 +13,7 @@ import { findHazards } from './restore.ts';
 /** It only changes advice, so an earlier release may ignore it. */
 export const WayBack = z.strictObject({
   path: VaultPath,
-  /** What the write broke. */
+  /** Whether the write made the sync fail, or the app. */
   broke: z.enum(['sync', 'app']),
   /** Absent if nothing shows which version last worked. */
   version: z.int().optional(),

@@ -8,6 +8,7 @@ import { otherVaultName, shownVaultName } from '../../core/ports/fleet.ts';
 import { joinOutages, outagesAmong, type SyncHealth, type SyncOutage } from '../../core/ports/sync-health.ts';
 import type { ExpiringCertificate, Replica, VaultFault } from '../../core/ports/vault.ts';
 import { isLoginFault } from '../../core/ports/vault-health.ts';
+import { outageCodes } from '../../core/result/schema.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { View } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
@@ -107,16 +108,6 @@ export function isVaultDown(health: Health | undefined): boolean {
   return health?.vault.some(({ code }) => code === 'vault-down') === true;
 }
 
-const bySeverity: readonly Outage['code'][] = [
-  'vault-down',
-  'data-lost',
-  'vault-failing',
-  'login-failing',
-  'sync-down',
-  'nodes-down',
-  'certificate-expiring',
-];
-
 /** Joins what several mounts report, the most severe first. Of External Secrets, it only has what affects `secrets`. */
 export function findOutages(
   mounts: readonly { readonly health?: Health | undefined }[],
@@ -129,6 +120,6 @@ export function findOutages(
   );
   const ofSyncs = outagesAmong(joinOutages(all.flatMap(({ sync }) => sync)), secrets);
   return [...ofVaults, ...ofSyncs.map((each) => ({ ...each, code: 'sync-down' as const }))].toSorted(
-    (a, b) => bySeverity.indexOf(a.code) - bySeverity.indexOf(b.code),
+    (a, b) => outageCodes.indexOf(a.code) - outageCodes.indexOf(b.code),
   );
 }

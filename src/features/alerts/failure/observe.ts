@@ -133,7 +133,7 @@ export class FailureObserver {
     return found;
   }
 
-  /** Vault is asked once for each failure. If it doesn't answer, the alert goes without that advice for now. */
+  /** Vault is asked once for each failure. If it doesn't answer, the alert leaves out that advice. */
   async #findWaysBack(failures: readonly SyncFailure[], call: Call): Promise<ReadonlyMap<string, WayBack>> {
     const all = new Map<string, WayBack>();
     for (const failure of failures.slice(0, maxNamed)) {

@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { generateHomelabs, namespaceOf } from './generate/generate.ts';
 import { parseApp } from './generate/variants.ts';
 import { type Failure, judge, type Rule, rules } from './judge/judge.ts';
-import { describeStory, summarize } from './report.ts';
+import { describeFailure, describeStory, summarize } from './report.ts';
 import { shrink } from './shrink.ts';
 
 const { values: options } = parseArgs({
@@ -52,13 +52,13 @@ async function search(): Promise<readonly Failure[]> {
   );
   for (const [fault, group] of groups) console.log(`${String(group.length).padStart(5)}  ${fault}`);
   if (options.all) {
-    for (const failure of [...groups.values()].flat()) console.log(summarize(failure));
+    for (const failure of [...groups.values()].flat()) console.log(describeFailure(failure));
     return failures;
   }
   const smallest = (group: readonly Failure[]): Failure =>
     group.reduce((best, each) => (summarize(each).length < summarize(best).length ? each : best));
   for (const failure of await shrink([...groups.values()].map(smallest)))
-    console.log(`\n${summarize(failure)}\n${describeStory(failure.story)}`);
+    console.log(describeFailure(failure));
   return failures;
 }
 

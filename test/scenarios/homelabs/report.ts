@@ -13,6 +13,10 @@ export function summarize({ fault, story: { homelab, app } }: Failure): string {
   return `${fault} (${app.name})\n  npm run homelabs -- --rules ${fault[0]} --replay '${apps}'`;
 }
 
+export function describeFailure(failure: Failure): string {
+  return `\n${summarize(failure)}\n${describeStory(failure.story)}`;
+}
+
 /** The manifests with every mistake, and what the bot said. */
 export function describeStory({ homelab, first, action, last, ending, presses, rounds }: Story): string {
   const { objects, vault } = contentsOf(homelab, 'after');

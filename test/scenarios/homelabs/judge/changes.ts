@@ -163,9 +163,9 @@ export function ruleE({ app, first, last, action, ending }: Story): readonly str
 /** No serving app stays down after a change that gave no warning, unless the new value is itself bad. */
 export function ruleF({ app, first, action }: Story): readonly string[] {
   const { truth } = first;
-  // The preview of a leak has no colour, so it warns by naming the key.
+  // The preview of a leak has no colour, and a changed plan is always orange, so they warn by naming the key.
   const warns = (question: Message): boolean =>
-    isAlarming(question) ||
+    (isAlarming(question) && !question.buttons.includes('Run this plan')) ||
     action?.truth.lacks.some(
       ({ key }) => key !== undefined && new RegExp(`(needs|removed) ${key}`).test(question.text),
     ) === true;

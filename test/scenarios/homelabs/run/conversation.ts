@@ -18,7 +18,9 @@ export async function converse(
   write: (path: string, request: Message) => boolean,
 ): Promise<Conversation> {
   const onFiles = files === 'read once' ? 'Restart after every change' : 'Rely on the mounted file';
-  const agrees = new RegExp(`^(Run anyway|Rotate \\d|Add the leak|Confirm replacement|${onFiles})`);
+  const agrees = new RegExp(
+    `^(Run anyway|Run this plan|Rotate \\d|Add the leak|Confirm replacement|${onFiles})`,
+  );
   const questions: Message[] = [];
   let message = first;
   for (let label; questions.length < maxQuestions; message = await chat.press(message, label)) {

@@ -17,6 +17,11 @@ export const sourceChoices = [
 
 export const maxOfferedKeys = 50;
 
+/** A button that provides more keys would be refused. */
+export function fitsOneOffer(missingKeys: readonly string[] | undefined): boolean {
+  return missingKeys !== undefined && missingKeys.length <= maxOfferedKeys;
+}
+
 export const sourceEntry = new RegExp(`^([\\w.-]{1,253})=(${sourceChoices.join('|')})(?::(\\d{1,3}))?$`);
 
 export const SourceEntry = z

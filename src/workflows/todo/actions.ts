@@ -8,6 +8,7 @@ import { uniqueBy } from '../../core/unique-by.ts';
 import type { Permission, Permissions } from '../../engine/permissions/permissions.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import { isFailingSecret } from '../../keys/selection/missing.ts';
+import { fitsOneOffer } from '../new-values/request.ts';
 import type { WorkItem } from './items.ts';
 import { isFutilePolicy } from './obstacles.ts';
 import { distinctProblems } from './problems.ts';
@@ -163,7 +164,7 @@ function stepWithoutObstacle(item: WorkItem): NextStep {
   if (item.wayBack && wayBackActions(item.target, item.wayBack).length === 0) return nextSteps.inspect;
   if (item.kind === 'leaked' && item.next === 'confirm' && item.key !== undefined) return confirmUnused;
   if (continuesReport(item)) return continueReport;
-  return item.missingKeys === undefined ? stepForKind(item) : provideMissing;
+  return fitsOneOffer(item.missingKeys) ? provideMissing : stepForKind(item);
 }
 
 function continuesReport({ isUnlisted, next }: WorkItem): boolean {

@@ -1,4 +1,4 @@
-/** Two items of the to-do list never look the same. */
+/** The buttons of the to-do list work, and two of them never look the same. */
 
 import { expect, test } from 'vitest';
 import { externalSecret } from '../../../support/fake-cluster.ts';
@@ -55,4 +55,20 @@ test('two values of one key name their versions', async () => {
     'I revoked v3 of token in apps/web',
     'I revoked v7 of token in apps/web',
   ]);
+});
+
+test.each([
+  [50, 'Provide the values of apps/web'],
+  [51, 'Diagnose apps/web'],
+])('a secret that lacks %i values gets “%s”', async (length, label) => {
+  const harness = openHarness();
+  const keys = Array.from({ length }, (_, at) => `apps/web#key${at}`);
+  const ready = { status: 'False', reason: 'SecretSyncedError', message: 'no data' };
+  const secret = externalSecret('apps/web', keys, { ready, refreshTime: undefined });
+  harness.cluster.add(secret);
+  harness.cluster.failed = [
+    { ...secret, group: 'missing', bySeal: false, description: 'no path', noSecret: true, lacksValue: true },
+  ];
+  const { actions } = await harness.ask('secret todo apps');
+  expect(actions.map((each) => each.label)).toEqual([label]);
 });

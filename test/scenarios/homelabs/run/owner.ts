@@ -33,8 +33,8 @@ interface Offer extends Step {
   readonly app: App;
 }
 
-/** For each app of the homelab. */
-const maxRounds = 16;
+/** For each app of the homelab. It may need five manual steps, and the owner tries every button again after each. */
+const maxRounds = 24;
 
 export class Owner {
   readonly #mocks: Mocks;
@@ -140,7 +140,9 @@ export class Owner {
     const saysGone = isOwn && !isAtVendor && /^(I |Nothing uses|mark-revoked|dismiss)|--replaced/.test(name);
     if (saysGone && this.#holdersOf(app).some(({ isInCopy }) => !isInCopy)) return undefined;
     // A dismissal would also hide the step that the item names for a copy.
-    if (name.startsWith('dismiss') && todo.text.includes('may still contain')) return undefined;
+    const namesCopy = (line: string): boolean =>
+      mentions(line, this.#homelab.namespace, app.name) && line.includes('may still contain');
+    if (name.startsWith('dismiss') && linesOf(todo).some(namesCopy)) return undefined;
     const isAboutCopy = name.includes(copyKeyOf(app) ?? '\n');
     if (isAboutCopy && /independent/i.test(name) !== (app.copy === 'URL without it')) return undefined;
     const take = async (): Promise<readonly Message[]> => {

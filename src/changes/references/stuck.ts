@@ -17,13 +17,14 @@ export interface StuckPorts {
 
 export type StuckReason = Extract<
   Reason,
-  { code: 'key-not-delivered' | 'secret-misnamed' | 'secret-awaited' | 'mount-pending' }
+  { code: 'key-not-delivered' | 'secret-misnamed' | 'secret-awaited' | 'mount-pending' | 'old-pod-stuck' }
 >;
 
 /** Empty if the whole Secret is missing. */
 export function lackedKeys(reason: Reason | undefined): readonly string[] {
   if (reason?.code === 'key-not-delivered') return reason.keys;
-  return reason?.code === 'secret-awaited' && reason.key !== undefined ? [reason.key] : [];
+  const namesKey = reason?.code === 'secret-awaited' || reason?.code === 'old-pod-stuck';
+  return namesKey && reason.key !== undefined ? [reason.key] : [];
 }
 
 /** Whether a key only seems to be missing. Such a guess doesn't explain why a workload fails or is outdated. */
@@ -41,8 +42,8 @@ export interface StuckReference {
   readonly since: number;
 }
 
-/** A workload, or a pod on its own. */
-type Needing = Pick<UnreadyWorkload, 'namespace' | 'requires'>;
+/** A workload, or a pod on its own, which has no `kind`. */
+type Needing = Pick<UnreadyWorkload, 'namespace' | 'requires'> & Partial<Pick<UnreadyWorkload, 'kind'>>;
 
 /** Whether the workload's pods are worth listing, because its namespace has one of the mount's ExternalSecrets. */
 export function mayBeStuck(ports: StuckPorts, { namespace }: Needing): boolean {
@@ -64,9 +65,34 @@ export function findStuckReferences(
     );
     // One that fails may be the one that supplies the key.
     const reader = writers.find((each) => !hasSecret(each)) ?? writers[0];
-    const found = reader && findStuckOnKeys(ports, reader, { ...workload, pods: waiting }, keysAt);
-    return found ?? findStuckOnSecret(ports, { ...workload, pods: waiting }, secret, reader) ?? [];
+    const stuck = { ...workload, pods: waiting };
+    return (
+      findOldPod(stuck, secret, reader) ??
+      (reader && findStuckOnKeys(ports, reader, stuck, keysAt)) ??
+      findStuckOnSecret(ports, stuck, secret, reader) ??
+      []
+    );
   });
+}
+
+/** If the pods only wait for something that the template doesn't require, there is nothing to correct in Git or Vault. */
+function findOldPod(
+  { kind, requires, pods }: WaitingPods,
+  secret: string,
+  reader: SyncedSecret | undefined,
+): StuckReference | undefined {
+  const required = requires.find((each) => each.secret === secret);
+  const isRequired = (key: string | undefined): boolean =>
+    required !== undefined && (key === undefined || required.keys.includes(key));
+  const isLeftOver = (pod: Pod): boolean => {
+    const keys = lackedBy(pod, secret);
+    return keys.length > 0 && !keys.some(isRequired);
+  };
+  const [first] = pods;
+  if (kind === undefined || first === undefined || !pods.every(isLeftOver)) return undefined;
+  const [key] = lackedBy(first, secret);
+  const reason = { code: 'old-pod-stuck', secret, ...(key && { key }), pod: first.name, kind } as const;
+  return { secret, reader, reason, since: startableSince(pods) };
 }
 
 /** External Secrets also reports Ready if it has deleted the Secret, or has none to merge into. */

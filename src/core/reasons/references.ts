@@ -30,6 +30,12 @@ export type MissingKeyCause = keyof typeof causes;
 
 const cause = z.enum(Object.keys(causes) as [MissingKeyCause, ...MissingKeyCause[]]);
 
+/** A StatefulSet doesn't replace a pod that never got ready, and a Job keeps the template that it started with. */
+const oldPodSteps: Readonly<Record<string, string>> = {
+  StatefulSet: 'delete it, because Kubernetes won’t replace it',
+  CronJob: 'delete its Job, which can’t finish',
+};
+
 export const referenceReasons = {
   /** With `unused`, `keys` may be empty on purpose, or may have been meant to hold those Vault keys. */
   'key-not-delivered': withParameters(
@@ -59,6 +65,13 @@ export const referenceReasons = {
     { secret: text, key: text.optional(), target: text.optional() },
     ({ secret, key, target }) => ({
       it: `is waiting for ${key === undefined ? `Secret ${secret}, which doesn’t exist` : `${listKeys([key])}, which Secret ${secret} lacks`}. ${target === undefined ? `No ExternalSecret makes that Secret. Add the ${key === undefined ? 'Secret' : 'key'}, or correct the workload in Git` : `Check why the ExternalSecret ${target} hasn’t created it`}`,
+    }),
+  ),
+  /** `kind` is the workload's. The pod may also have got the reference from an admission webhook. */
+  'old-pod-stuck': withParameters(
+    { secret: text, key: text.optional(), pod: text, kind: text },
+    ({ secret, key, pod, kind }) => ({
+      it: `doesn’t require ${key === undefined ? '' : `${listKeys([key])} from `}Secret ${secret}, but its pod ${pod} is waiting for it. If that pod is from an earlier template, ${oldPodSteps[kind] ?? 'check why the rollout hasn’t replaced it'}`,
     }),
   ),
   /** A pod's status doesn't say which volume it waits for, if any. `keys` are those that the volume names. */

@@ -27,6 +27,7 @@ const found = [
   'wiki (reads: several paths, template: renamed, mistake: path typo, timing: after, action: leaked)',
   'komga (reads: several paths); mealie (reads: several paths, mistake: path typo, timing: after, action: rotate)',
   'wiki (reads: second store, action: leaked, issuer: vendor)',
+  'grafana (reads: extract, target: suffix, policy: Orphan, workload: CronJob, neighbour: backup, mistake: new key, timing: after, action: leaked, earlier: set)',
   'komga (reads: extract, template: url, policy: deletion policy, takes: over 100 references, workload: no replicas, mistake: path typo, timing: after)',
 ];
 

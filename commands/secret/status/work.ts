@@ -37,10 +37,7 @@ export function withWork(
   const now = context.clock.now();
   const { lines = [], fields = [], details = [], actions = [] } = card;
   const isGreen = card.state === 'success';
-  // The card already describes these in more detail.
-  const described: readonly WorkKind[] = isGreen
-    ? ['overdue', 'paused']
-    : ['overdue', 'paused', 'sync-failing', 'key-removed', 'key-missing', 'undelivered'];
+  const described = describedKinds(card, open);
   // An undelivered item with a key is about its old value, which the card doesn't describe.
   const items = open.filter(
     ({ kind, key, obstacle }) =>
@@ -81,6 +78,14 @@ export function withWork(
     ...(links.length > 0 && { links }),
   };
   return withWayBack(context, whole, open, [...items, ...causes]);
+}
+
+/** The kinds of work that the card already describes in more detail. `whileBeingChecked` leaves only the delivery. */
+function describedKinds({ state }: Card, open: readonly WorkItem[]): readonly WorkKind[] {
+  if (state === 'success') return ['overdue', 'paused'];
+  return state === 'info' && open.some(({ isBeingChecked }) => isBeingChecked)
+    ? ['overdue', 'paused', 'undelivered']
+    : ['overdue', 'paused', 'undelivered', 'sync-failing', 'key-removed', 'key-missing'];
 }
 
 /** Offers the undo of a version that made a workload fail, for as long as one fails. */

@@ -8,7 +8,7 @@ import { recipientsOfKeys } from '../../../changes/holders/recipients.ts';
 import { attempt } from '../../../core/async/interruption.ts';
 import type { KeyName, VaultPath } from '../../../core/names/names.ts';
 
-/** Names the workloads with older pods that new values for these keys will restart. A failed search mustn't delay the report. */
+/** Names the workloads with older pods that new values for these keys will restart. A failed search is listed instead, because it mustn't stop the report. */
 export async function findLaterRestarts(
   context: PlanContext,
   path: VaultPath,
@@ -23,5 +23,5 @@ export async function findLaterRestarts(
         ? formatWorkload(workload)
         : [],
     );
-  }).recover(() => []);
+  }).recover(({ problem }) => [`Can’t tell which workloads use ${path}: ${problem}`]);
 }

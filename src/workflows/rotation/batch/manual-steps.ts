@@ -22,7 +22,7 @@ import type { LeakedObjectName } from '../../../keys/records/leaked-objects.ts';
 import { isHashOf } from '../../../keys/selection/hash-names.ts';
 import { findLeaves, hasKey } from '../../../keys/selection/nested.ts';
 import { takesWhole } from '../../../keys/selection/removed.ts';
-import { keysNamedByReaders } from '../../../keys/selection/select.ts';
+import { keysNamedByReaders, keysUsedByTemplates } from '../../../keys/selection/select.ts';
 import { type PlannedPath, type SelectedSecret, unsupportedPathsAmong } from './selection.ts';
 import type { ManualCause, PlannedManualStep } from './state.ts';
 
@@ -101,13 +101,18 @@ export function stepsForDroppedKeys(
     const named = keysNamedByReaders([reader], path, existing);
     // An ExternalSecret that has never synced is waiting for the first values of these, so it has no leaked ones.
     const awaited = reader.refreshTime === undefined ? named : [];
+    // `set` only creates a key that the ExternalSecret asks for.
+    const advice = (key: KeyName): string =>
+      [...named, ...keysUsedByTemplates([reader], path)].includes(key)
+        ? `Enter a new one: ${commandExample('secret set', { target: name, properties: [key] })}.`
+        : `If the app needs the key, put it back and replace it. For details, run ${commandExample('secret status', { target: name })}.`;
     return [...new Set([...named, ...extracted])]
       .filter((key) => !hasKey(tree, key) && !awaited.includes(key) && (only?.includes(key) ?? true))
       .map(
         (key): PlannedManualStep => ({
           cause: 'missing',
           what: `${quoteIfWord(key)} in ${name}`,
-          next: `The newest version of ${where} doesn’t have this key, so the Secret may still have the leaked value. Enter a new one: ${commandExample('secret set', { target: name, properties: [key] })}.`,
+          next: `The newest version of ${where} doesn’t have this key, so the Secret may still have the leaked value. ${advice(key)}`,
         }),
       );
   });

@@ -32,7 +32,7 @@ export function describeDroppedVersion({ key, version, protectsData }: DroppedVe
 /** The state of an operation that writes a version and delivers it, for its steps and its card. */
 export interface VersionState
   extends Readonly<z.infer<z.ZodObject<typeof versionFields>>>,
-    Pick<ValueWrite, 'issued' | 'expiries'> {
+    Pick<ValueWrite, 'issued' | 'removedTokens' | 'expiries'> {
   readonly properties: readonly KeyChoice[];
   /** For a rollback, the version that is copied. */
   readonly restores?: number | undefined;

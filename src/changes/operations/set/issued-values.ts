@@ -1,6 +1,6 @@
 /** Tells the person who replaces an issued value when to revoke the old one, and when the new one expires. */
 
-import { fallBackTo } from '../../../core/async/interruption.ts';
+import { attempt, fallBackTo } from '../../../core/async/interruption.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Card, Text } from '../../../core/cards/card.ts';
 import type { KeyName, VaultPath } from '../../../core/names/names.ts';
@@ -22,11 +22,19 @@ export async function findRemovedTokens(
   context: Parameters<typeof readFormerKeys>[0],
   stored: { readonly path: VaultPath; readonly metadata: Dated },
   created: readonly KeyName[],
-): Promise<readonly KeyName[]> {
+): Promise<Pick<SetState, 'removedTokens' | 'warnings'>> {
   const issued = created.filter((key) => keyStateOf({}, stored.metadata, key).isIssued);
-  if (issued.length === 0) return [];
-  const former = await readFormerKeys(context, stored).catch(fallBackTo([], context.call));
-  return issued.filter((key) => former.some((each) => each.key === key && each.version !== undefined));
+  if (issued.length === 0) return { warnings: [] };
+  return attempt(context.call, async () => {
+    const removedTokens = (await readFormerKeys(context, stored)).flatMap(({ key, version }) =>
+      issued.includes(key) && version !== undefined ? { key, version } : [],
+    );
+    return { warnings: [] as string[], ...(removedTokens.length > 0 && { removedTokens }) };
+  }).recover(({ problem }) => ({
+    warnings: [
+      `Can’t tell whether ${listKeys(issued)} had an earlier value: ${problem}. If so, revoke that value where it was issued.`,
+    ],
+  }));
 }
 
 /** `keys` are those that already have a value. A login check says that `external` ones are a vendor's. Fields that would be empty are left out. */
@@ -109,7 +117,7 @@ function dailyTestLines(state: SetState, revocable: readonly KeyName[]): readonl
 }
 
 function withAdvice(card: Card, state: SetState, revocable: readonly KeyName[]): Card {
-  const { issued = [], leaked = [], target, path, before } = state;
+  const { issued = [], leaked = [], target, path, before, removedTokens = [] } = state;
   const ready = revocable.filter((key) => !leaked.includes(key));
   const isSaved = state.recorded === true && state.untracked === undefined;
   const lines = [
@@ -119,7 +127,12 @@ function withAdvice(card: Card, state: SetState, revocable: readonly KeyName[]):
   ];
   const buttons = (isSaved ? revocable.slice(0, 3) : []).map((key) => ({
     label: `I revoked the old ${key}`,
-    command: botCommand('secret revoked', { target, properties: [key], path, version: before }),
+    command: botCommand('secret revoked', {
+      target,
+      properties: [key],
+      path,
+      version: removedTokens.find((each) => each.key === key)?.version ?? before,
+    }),
   }));
   return lines.length === 0 ? card : append(card, lines, buttons);
 }

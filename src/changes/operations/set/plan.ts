@@ -90,11 +90,12 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   const readers = context.secretSync.readersOf(path);
   const parsing = await checkEnteredValues(context, plan, options.values);
   const replaced = keys.filter((each) => existing.includes(each));
-  const removed = await findRemovedTokens(
+  const { warnings: unchecked, ...tokens } = await findRemovedTokens(
     context,
     { path, metadata },
     keys.filter((each) => !existing.includes(each)),
   );
+  const removed = tokens.removedTokens?.map(({ key }) => key) ?? [];
   if (options.isRestore !== true) assertReplaceable(metadata, replaced, { ...options, target: secret.name });
   return {
     ...state,
@@ -105,11 +106,14 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
       { keys, replaced: [...replaced, ...removed], external: externalKeysOf(state) },
       options,
     ),
+    ...(!options.isRestore && tokens),
     ...originOf(context, { target: secret.name, path, metadata, tree }, replaced, options),
     ...(options.isRestore && passwordChangeOf(plan, options)),
     warnings: [
       ...keyWarnings(context, plan, replaced, options),
-      ...(options.isRestore ? [] : substitutionWarnings(workloads, options.values !== undefined)),
+      ...(options.isRestore
+        ? []
+        : [...unchecked, ...substitutionWarnings(workloads, options.values !== undefined)]),
       ...decodingWarnings(
         changedAmong(keys, options).flatMap((key) => decodingsOf(readers, path, key, tree)),
       ),

@@ -24,7 +24,9 @@ export const SetState = z.strictObject({
   /** The keys whose old values have to be revoked at their issuer, and those of them that have leaked. */
   issued: z.array(KeyName).optional(),
   leaked: z.array(KeyName).optional(),
-  /** Those of them whose new values are known to work. */
+  /** For the issued keys that an earlier write removed, the last version that had the old value. */
+  removedTokens: z.array(z.strictObject({ key: KeyName, version: z.int() })).optional(),
+  /** The issued keys whose new values are known to work. */
   proven: z.array(KeyName).optional(),
   expiries: z.array(z.strictObject({ key: KeyName, date: z.iso.date() })).optional(),
   /** The keys whose old values had an expiry date, and whose new ones have none. */

@@ -80,7 +80,7 @@ export interface VersionRequest
 }
 
 export interface VersionPlan {
-  readonly state: Omit<VersionState, 'properties' | 'issued' | 'expiries'>;
+  readonly state: Omit<VersionState, 'properties' | 'issued' | 'removedTokens' | 'expiries'>;
   readonly keys: readonly KeyName[];
   /** The keys that already exist in Vault. */
   readonly existing: readonly KeyName[];

@@ -33,6 +33,8 @@ export interface ValueWrite {
   readonly restores?: number | undefined;
   /** The keys whose old values have to be revoked. */
   readonly issued?: readonly KeyName[] | undefined;
+  /** For those that an earlier write removed, the last version that had the old value. */
+  readonly removedTokens?: readonly { readonly key: KeyName; readonly version: number }[] | undefined;
   readonly expiries?: readonly { readonly key: KeyName; readonly date: string }[] | undefined;
   /** The keys whose old values may contain another key's leaked value. They inherit its report. */
   readonly leakedCopies?: readonly KeyName[] | undefined;
@@ -72,9 +74,18 @@ function afterWrite(before: Versioned, write: ValueWrite): readonly ValueRecord[
     return state === 'current' ? { ...record, last: version } : record;
   });
   return [
-    ...old,
+    ...old.flatMap((record) => (unrecorded.includes(record.key) ? splitAtRemoval(record, write) : record)),
     ...expiries.map(({ key, date }) => ({ key, first: version, last: version, earlier: [], expires: date })),
   ];
+}
+
+/** The versions without the key get their own record, so that an undo to one doesn't count as bringing a value back. */
+function splitAtRemoval(record: ValueRecord, { version, removedTokens }: ValueWrite): readonly ValueRecord[] {
+  const last = removedTokens?.find(({ key }) => key === record.key)?.version;
+  if (last === undefined || record.replacedIn !== version || last >= record.last) return [record];
+  const gap = { ...record, first: Math.max(record.first, last + 1), revoke: 'no' } as const;
+  // If the record starts after the removal, an earlier one already has the value.
+  return last < record.first ? [gap] : [{ ...record, last, replacedIn: last + 1 }, gap];
 }
 
 function factsOfReplaced(

@@ -44,6 +44,15 @@ test('a write is recorded only once', () => {
   ).toEqual({});
 });
 
+test('a removed token stays replaced after an undo to a version without it', () => {
+  const write = { version: 3, keys: [token], issued: [token], removedTokens: [{ key: token, version: 1 }] };
+  const custom = writtenValuesPatch({ custom: {} }, write);
+  expect(custom).toEqual(values('token=1-1|replacedIn:2,token=2-2|replacedIn:3|revoke:no'));
+  expect(writtenValuesPatch({ custom }, { version: 4, keys: [token], restores: 2 })).toEqual(
+    values('token=1-1|replacedIn:2,token=2-2+4-4'),
+  );
+});
+
 test('old records are dropped, unless their values still have to be revoked', () => {
   const custom = {
     ...values('token=1-1|replacedIn:2|revoked:2030-01-01,token=2-2|replacedIn:3'),

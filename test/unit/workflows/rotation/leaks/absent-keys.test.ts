@@ -3,6 +3,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
 import { enterValue } from '../../../../support/fake-logins.ts';
+import { fault } from '../../../../support/fake-vault.ts';
 import { canary, type Harness, openHarness, shownText } from '../../../../support/harness.ts';
 import { leakItems } from '../../../../support/leak-items.ts';
 
@@ -95,6 +96,17 @@ test.each([
   expect((await leakItems(harness)).map(({ key }) => key)).toContain('token');
 });
 
+test.each([{}, { url: 'https://example.org' }])(
+  'nothing advises a rotation or a set of a removed key that would be refused (left: %j)',
+  async (left) => {
+    const harness = open('extracts');
+    harness.vault.overwrite(path, left);
+    const result = shownText(await harness.ask(`secret leaked ${path} token --confirm`));
+    expect(result).not.toContain('secret set');
+    expect(shownText(await harness.ask('secret todo --kind leaked'))).toContain('no longer in Vault');
+  },
+);
+
 test('a named key that both Vault and the ExternalSecret have dropped is recorded', async () => {
   const harness = open('names');
   harness.cluster.add(externalSecret(path, [`${path}#url`]));
@@ -127,6 +139,29 @@ describe('a vendor’s token that a write has removed', () => {
     await enterValue(harness, 'new', undefined, { path, key: 'token' });
     const { facts } = await harness.run(harness.read(`secret todo ${path}`));
     expect(facts().todo).toContainEqual(expect.objectContaining({ kind: 'revocation', key: 'token' }));
+  });
+
+  test('is named by its own version, on the list and on the result’s button', async () => {
+    const harness = afterRemoval('names');
+    onTestFinished(() => harness.operations.close());
+    harness.cluster.run(workload(path));
+    const { actions } = await enterValue(harness, 'new', undefined, { path, key: 'token' });
+    expect(actions.at(-1).command.line).toMatch(/revoked .*--version 1/);
+    const { facts } = await harness.run(harness.read(`secret todo ${path}`));
+    expect(facts().todo).toMatchObject([{ kind: 'revocation', version: 1 }]);
+  });
+
+  test('is mentioned if Vault doesn’t answer about the older versions', async () => {
+    const harness = afterRemoval('names');
+    onTestFinished(() => harness.operations.close());
+    const versionKeys = harness.vault.versionKeys.bind(harness.vault);
+    harness.vault.versionKeys = (at, version, call) =>
+      version === 1
+        ? Promise.reject(fault('vault-unreachable', 'no answer'))
+        : versionKeys(at, version, call);
+    expect(shownText(await enterValue(harness, 'new', undefined, { path, key: 'token' }))).toContain(
+      'Can’t tell whether “token” had an earlier value: no answer.',
+    );
   });
 });
 

@@ -49,6 +49,12 @@ const rewrites: Partial<Record<App['reads'], { source: string; target: string }>
   'rewrite with a pattern': { source: '_SECRET$', target: '_KEY' },
 };
 
+/** The name under which the ExternalSecret reads a key of Vault. */
+export function rewritten({ reads }: App, key: string): string {
+  const rewrite = rewrites[reads];
+  return rewrite ? key.replace(new RegExp(rewrite.source), rewrite.target) : key;
+}
+
 const policies: Record<App['policy'], object> = {
   Owner: {},
   Merge: { creationPolicy: 'Merge' },
@@ -72,10 +78,7 @@ export function secretOf(namespace: string, app: App): AppSecret {
     'SESSION_SECRET',
     'WEBHOOK_SECRET',
   ];
-  const rewrite = rewrites[app.reads];
-  const names = stored.map((key) =>
-    rewrite ? key.replace(new RegExp(rewrite.source), rewrite.target) : key,
-  );
+  const names = stored.map((key) => rewritten(app, key));
   const { template, keys } = templateOf(app, app.reads === 'second store' ? ['password', ...names] : names);
   const target = mistake === 'wrong target' ? wrongSecretNameOf(app) : secretNameOf(app);
   const own = externalSecret(mistake === 'other namespace' ? otherNamespaceOf(namespace) : namespace, name, {

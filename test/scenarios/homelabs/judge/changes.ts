@@ -1,7 +1,7 @@
 /** Rules C to F, which judge an action, and the advice that a user gets. */
 
 import { suggestsCopy } from '../generate/copies.ts';
-import { secretNameOf } from '../generate/secret.ts';
+import { rewritten, secretNameOf } from '../generate/secret.ts';
 import type { App } from '../generate/variants.ts';
 import { type Message, noAnswer } from '../run/chat.ts';
 import type { Round } from '../run/owner.ts';
@@ -167,7 +167,12 @@ export function ruleF({ app, first, action }: Story): readonly string[] {
   const warns = (question: Message): boolean =>
     (isAlarming(question) && !question.buttons.includes('Run this plan')) ||
     action?.truth.lacks.some(
-      ({ key }) => key !== undefined && new RegExp(`(needs|removed) ${key}`).test(question.text),
+      ({ key }) =>
+        key !== undefined &&
+        (question.text.includes(`needs ${key}`) ||
+          [...question.text.matchAll(/removed (\w+)/g)].some(([, inVault]) =>
+            [inVault, rewritten(app, inVault)].includes(key),
+          )),
     ) === true;
   if (action === undefined || app.newValue === 'bad' || action.questions.some(warns)) return [];
   const isForeseeable = truth.lacks.length === 0 || truth.lacks.some((lack) => canKnow({ app, truth, lack }));

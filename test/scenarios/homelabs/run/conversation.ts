@@ -19,7 +19,7 @@ export async function converse(
 ): Promise<Conversation> {
   const onFiles = files === 'read once' ? 'Restart after every change' : 'Rely on the mounted file';
   const agrees = new RegExp(
-    `^(Run anyway|Run this plan|Rotate \\d|Add the leak|Confirm replacement|${onFiles})`,
+    `^(Run anyway|Run this plan|Rotate \\d|Add the leak|Confirm replacement|Yes, it is new|${onFiles})`,
   );
   const questions: Message[] = [];
   let message = first;

@@ -37,7 +37,7 @@ const rows: Readonly<Record<WorkKind, readonly Row[]>> = {
   'key-missing': [
     [
       'A workload needs a key that its Secret lacks, or a pod is waiting for a Secret.',
-      'The workload gets it, or stops naming it.',
+      'The workload gets it, or stops naming it and has no pod left that waits for it.',
     ],
   ],
   placeholder: [

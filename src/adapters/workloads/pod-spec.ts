@@ -69,6 +69,7 @@ const Container = z.object({
   livenessProbe: Probe,
   restartPolicy: z.string().optional(),
   image: boundedText().default(''),
+  imagePullPolicy: z.string().optional().catch(undefined),
   command: RunsAgent,
   args: RunsAgent,
   env: listOf(Variable),
@@ -259,4 +260,16 @@ function driverReferences({
   return [csi?.nodePublishSecretRef.name, azureFile?.secretName, ...drivers].flatMap((secret) =>
     secret === undefined ? [] : { secret, use: 'volume', isReadOnce: true, isUnmounted: true },
   );
+}
+
+/** Returns an image that each new pod pulls by its tag. Nothing sets the default policy in a custom resource's template. */
+export function floatingImageOf({ containers, initContainers }: PodSpec): {
+  readonly floatingImage?: string;
+} {
+  const found = [...containers, ...initContainers].find(({ image, imagePullPolicy }) => {
+    if (image === '' || image.includes('@')) return false;
+    const [, tag = 'latest'] = posix.basename(image).split(':');
+    return imagePullPolicy === undefined ? tag === 'latest' : imagePullPolicy === 'Always';
+  });
+  return found === undefined ? {} : { floatingImage: intern(found.image) };
 }

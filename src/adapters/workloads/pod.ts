@@ -34,8 +34,16 @@ const Terminated = z.object({
   finishedAt: Time.nullish(),
 });
 
+/** Runtimes put a scheme or a repository before the digest, and those can differ between nodes. */
+const ImageDigest = z
+  .string()
+  .transform((id) => /sha\d{3}:[\da-f]{64,128}$/.exec(id)?.[0])
+  .optional()
+  .catch(undefined);
+
 const ContainerStatus = z.object({
   name: z.string(),
+  imageID: ImageDigest,
   restartCount: z.int().default(0),
   state: z
     .object({
@@ -103,6 +111,7 @@ export function readPod(object: unknown): Pod {
       const read = {
         ...describeContainer(spec, container),
         ...readStatus(found),
+        ...(found?.imageID !== undefined && { imageDigest: found.imageID }),
         ...(found?.state.waiting?.reason === 'CrashLoopBackOff' && { isInBackOff: true as const }),
       };
       return found && read.startError

@@ -240,6 +240,7 @@ export class WorkloadIndex {
       createdAt: summary.createdAt,
       controller: summary.controller,
       isVaultServer: summary.isVaultServer,
+      floatingImage: summary.floatingImage,
       ...(references.some(({ keys, isReadOnce }) => keys ?? isReadOnce) && { references }),
       ...(workload.kind === 'Rollout' && replicas === 1 && { restartWarning: { code: 'single-replica' } }),
       ...(rollout.creationRefusal && { creationRefusal: rollout.creationRefusal }),

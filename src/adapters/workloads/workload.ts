@@ -26,6 +26,7 @@ import { creationRefusalOf } from './creation-refusal.ts';
 import { type Environment, environmentsOf } from './overrides.ts';
 import { isInitialPasswordValue, type OwnPassword, ownPasswordsOf } from './own-passwords.ts';
 import {
+  floatingImageOf,
   type NamedReference,
   PodSpec,
   requiredSecretsOf,
@@ -66,6 +67,7 @@ export interface WorkloadSummary extends ProgramFacts {
   /** Present if the Vault Agent Injector reads secrets for its pods. */
   readonly agent?: AgentReads;
   readonly images?: readonly string[];
+  readonly floatingImage?: string;
   /** The Secret keys from which it reads its own password, if it is a database server. */
   readonly ownPasswords?: readonly OwnPassword[];
   /** The Secret keys that it reads into a variable whose name suggests an encryption key. */
@@ -209,6 +211,7 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     ...traitsOf(metadata, template),
     ...(isRestartReset(kind, manifest) && { isRestartReset: true }),
     images: [...pod.containers, ...pod.initContainers].map(({ image }) => intern(image)),
+    ...floatingImageOf(pod),
     ...ownPasswordsOf(kind, pod),
     ...programFactsOf(pod),
     ...renamedKeysOf(pod),

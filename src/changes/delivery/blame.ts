@@ -1,14 +1,15 @@
 /** Decides whether the failures of a delivery count against its value. Whatever undoes, advises an undo or records blame asks this. */
 
-import { isUnrelatedToValue } from '../../core/reasons/pods.ts';
+import { isUnrelatedToValue, newImageOf } from '../../core/reasons/pods.ts';
 import type { WithLoginChecks } from './logins/state.ts';
 import { type DeliveryState, hasFailure, isBroken } from './state.ts';
 
 type WithConsumers = Pick<DeliveryState, 'consumers'> & WithLoginChecks;
 
-/** Whether a server refuses the value, or a workload fails that has met it. */
+/** Whether a server refuses the value, or a workload fails that has met it and has kept its images. */
 export function isValueSuspect(state: WithConsumers): boolean {
-  return isBroken(withoutUnrelated(state));
+  const consumers = state.consumers.filter(({ reason }) => newImageOf(reason) === undefined);
+  return isBroken(withoutUnrelated({ ...state, consumers }));
 }
 
 /** Whether all that went wrong is that pods are held up by something other than the value. */

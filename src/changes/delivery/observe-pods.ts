@@ -140,6 +140,7 @@ export function findHealthProblem(pods: PodList, clock: Clock, limits: HealthLim
     now: clock.now(),
     settleMs: limits.settleSeconds * 1000,
     rolloutMs: limits.rolloutSeconds * 1000,
+    settledBy: clock.now() - limits.settleSeconds * 1000,
   };
   const serving = countServing(pods, rules);
   const failure = findFailure(pods, rules);

@@ -3,7 +3,7 @@
 import { locate } from '../../core/names/locate.ts';
 import { formatObjectName, ResourceName, type VaultPath } from '../../core/names/names.ts';
 import type { PlanStep } from '../../core/plan.ts';
-import { isReconciled, type WorkloadName } from '../../core/ports/workloads.ts';
+import { isReconciled, type Workload, type WorkloadName } from '../../core/ports/workloads.ts';
 import { describeReason, type Reason, reasonOf } from '../../core/reasons/reason.ts';
 import { describeSkipCause } from '../../core/reasons/skips.ts';
 import { isAssumedToReread } from '../../core/reasons/workloads.ts';
@@ -47,6 +47,7 @@ export function stepsOfDelivery(
     stuckServers.some((server) => rolloutClusterOf(server) === rolloutClusterOf(client));
   const objectOf = objectNamer(delivery, viewer);
   const updated = new Set(readers.filter(({ state }) => state !== 'skipped').map(formatObjectName));
+  const found = findWorkloads(consumers, viewer);
   return [
     ...loginPlanSteps(loginChecks.filter(({ testsFirst }) => testsFirst)),
     ...readers.flatMap((each) => readerSteps(each, objectOf({ ...each, kind: 'ExternalSecret' }), viewer)),
@@ -56,11 +57,14 @@ export function stepsOfDelivery(
         (step) =>
           step.action === 'keep' && isAssumedToReread(each.reason) && path !== undefined
             ? assumedMountStep(each, path, viewer, objectOf(each))
-            : step,
+            : withFloatingImage(step, found.get(formatWorkload(each))),
       ),
     ),
     ...(stuckServers.length > 0 ? [stuckServerNote(delivery.target)] : []),
-    ...findVaultServers(consumers, viewer).map((each) => vaultServerNote(objectOf(each))),
+    // `outdated` is false if Reloader restarts a workload that doesn't read the keys that change.
+    ...consumers
+      .filter((each) => each.outdated !== false && found.get(formatWorkload(each))?.isVaultServer)
+      .map((each) => vaultServerNote(objectOf(each))),
     ...loginPlanSteps(loginChecks.filter(({ testsFirst }) => !testsFirst)),
     ...others.map((each) => otherHolderStep(each, objectOf(each))),
     ...(delivery.leakedVersions ?? []).flatMap(
@@ -109,18 +113,23 @@ function readerSteps(reader: ReaderProgress, named: StepObject, { secretSync }: 
   return steps;
 }
 
-function findVaultServers(
+function findWorkloads(
   consumers: readonly ConsumerProgress[],
   { workloads }: View,
-): readonly ConsumerProgress[] {
+): ReadonlyMap<string, Workload> {
   const secrets = consumers.flatMap(({ namespace, secrets: names = [] }) =>
     names.map((name) => ({ namespace, name: ResourceName.parse(name) })),
   );
-  const servers = uniqueBy(secrets, formatObjectName)
-    .flatMap(({ namespace, name }) => workloads.workloadsUsing(namespace, name))
-    .flatMap((each) => (each.isVaultServer ? formatWorkload(each) : []));
-  // `outdated` is false if Reloader restarts a workload that doesn't read the keys that change.
-  return consumers.filter((each) => each.outdated !== false && servers.includes(formatWorkload(each)));
+  const found = uniqueBy(secrets, formatObjectName).flatMap(({ namespace, name }) =>
+    workloads.workloadsUsing(namespace, name),
+  );
+  return new Map(found.map((each) => [formatWorkload(each), each]));
+}
+
+function withFloatingImage(step: PlanStep, workload: Workload | undefined): PlanStep {
+  if (step.action !== 'restart' || workload?.floatingImage === undefined) return step;
+  const pulls = `it pulls ${workload.floatingImage} again, which may be a new release`;
+  return { ...step, message: step.message === undefined ? pulls : `${step.message}; ${pulls}` };
 }
 
 function vaultServerNote(object: StepObject): PlanStep {

@@ -12,7 +12,13 @@ import {
 import { databaseKinds } from '../../core/ports/databases.ts';
 import type { UnverifiableHolder } from '../../core/ports/other-holders.ts';
 import { secretUses, workloadKinds } from '../../core/ports/workloads.ts';
-import { EarlierHealth, type FailureReason, isFailure, PodProblem } from '../../core/reasons/pods.ts';
+import {
+  EarlierHealth,
+  type FailureReason,
+  ImageChange,
+  isFailure,
+  PodProblem,
+} from '../../core/reasons/pods.ts';
 import { StoredReason, withSentence } from '../../core/reasons/reason.ts';
 import { storedAs, withStoredValues } from '../../engine/records/stored-names.ts';
 import { WayBack } from '../../keys/state/way-back.ts';
@@ -32,6 +38,8 @@ const PodBaseline = z.strictObject({
   lastStartAt: z.number(),
   /** How long its pods took to become ready. Absent if none was serving. */
   startMs: z.number().optional(),
+  /** The images that its containers ran. Absent if the kubelet reported none. */
+  images: z.array(z.strictObject({ container: z.string(), digest: z.string() })).optional(),
 });
 
 export type PodBaseline = z.infer<typeof PodBaseline>;
@@ -58,6 +66,8 @@ const NewPods = z.strictObject({
   runningAt: z.number().optional(),
   /** When the workload was seen to work again after a failure. Earlier exits no longer count. */
   recoveredAt: z.number().optional(),
+  /** Set if the verified pods run another image than the earlier ones. */
+  newImage: ImageChange.optional(),
 });
 
 export type NewPods = z.infer<typeof NewPods>;

@@ -10,6 +10,8 @@ export interface ExitRules {
   readonly peersSwitchedAt?: number | undefined;
   /** A time at which the pods that existed then were running. */
   readonly runningAt?: number | undefined;
+  /** For a single look, which has no `runningAt`: a container that started by this time has settled. */
+  readonly settledBy?: number | undefined;
   /** Whether some pod works with the value, and hasn't crashed with it. */
   readonly hasWorkingPod?: boolean | undefined;
   /** An exit that was excused earlier. It stays so after the working pods have gone. */
@@ -22,6 +24,9 @@ export const crashLoopResetMs = 10 * 60_000;
 /** A node takes minutes to reboot, and Kubernetes itself waits this long before it replaces that node's pods. */
 export const rebootMs = 5 * 60_000;
 
+/** The kubelet reports a sandbox after it has started the containers in it. */
+const reportDelayMs = 10_000;
+
 /** The exit codes of a process that was asked to stop, as it is for an in-place resize. */
 const stoppedExitCodes: readonly number[] = [0, 143];
 
@@ -29,7 +34,7 @@ const stoppedExitCodes: readonly number[] = [0, 143];
 export function findExcuse(pod: Pod, container: Container, rules: ExitRules): Excuse | undefined {
   const { lastExit } = container;
   if (lastExit === undefined) return undefined;
-  if (lastExit.isLost === true || isNearReboot(pod, lastExit, rules)) return 'node';
+  if (lastExit.isLost === true || isNearReboot(pod, container, lastExit, rules)) return 'node';
   if (lastExit.startedAt <= (rules.peersSwitchedAt ?? Number.NEGATIVE_INFINITY)) return 'peer';
   // An app may reject a value with any exit code, or get it from another container. It then exits at every start.
   if (isRepeated(container, lastExit)) return undefined;
@@ -55,13 +60,17 @@ function wasStopped({ isOutOfMemory, exitCode }: ContainerExit): boolean {
 /** An app may exit with an error as its node shuts down, and afterwards until its database is up again. */
 function isNearReboot(
   { createdAt, sandboxChangedAt }: Pod,
-  { finishedAt }: ContainerExit,
-  { runningAt }: ExitRules,
+  { runningSince = Number.POSITIVE_INFINITY }: Container,
+  { startedAt, finishedAt }: ContainerExit,
+  { runningAt, settledBy }: ExitRules,
 ): boolean {
+  if (sandboxChangedAt === undefined || Math.abs(finishedAt - sandboxChangedAt) >= rebootMs) return false;
   // The kubelet can report a pod's first sandbox late, for example after a slow image pull.
-  if (sandboxChangedAt === undefined || runningAt === undefined) return false;
-  const wasReplaced = createdAt <= runningAt && sandboxChangedAt > runningAt;
-  return wasReplaced && Math.abs(finishedAt - sandboxChangedAt) < rebootMs;
+  if (runningAt !== undefined) return createdAt <= runningAt && sandboxChangedAt > runningAt;
+  if (settledBy === undefined) return false;
+  // A run in this sandbox may be the first of a pod that had to wait, so it is only excused once the next has settled.
+  const ranInOldSandbox = startedAt < sandboxChangedAt - reportDelayMs;
+  return ranInOldSandbox || (sandboxChangedAt - createdAt > rebootMs && runningSince <= settledBy);
 }
 
 function isRepeated({ restartCount, runningSince }: Container, exit: ContainerExit): boolean {

@@ -37,6 +37,8 @@ export interface Container {
   readonly allowedStartMs?: number | undefined;
   /** The ways in which it reads Secrets. */
   readonly references: readonly ContainerReference[];
+  /** The digest of the image that it runs, such as `sha256:…`. Absent until the kubelet reports one. */
+  readonly imageDigest?: string | undefined;
   readonly restartCount: number;
   /** Present while the container runs. */
   readonly runningSince?: number | undefined;

@@ -238,6 +238,8 @@ export interface Workload extends WorkloadName {
   readonly controller?: string;
   /** Its containers' images. Absent for Flux objects. */
   readonly images?: readonly string[];
+  /** An image without a digest that is always pulled, so that a restart may start another release. */
+  readonly floatingImage?: string | undefined;
   /** The Secret's keys that it reads into a variable whose name suggests an encryption key. */
   readonly encryptionKeys?: readonly string[];
   /** The Secret's keys that it reads into a variable whose name says what the value is. */

@@ -12,6 +12,7 @@ const excuses = {
   'other-container': 'that container doesn’t read it',
   peer: 'another workload that uses it hadn’t restarted yet',
   alone: 'it exited only once, while other pods worked with it',
+  'new-image': 'the image may be the cause',
   'no-pod': 'the failure isn’t in a container that started with it',
 } as const;
 
@@ -42,6 +43,28 @@ export const PodProblem = z.strictObject({
 });
 
 export type PodProblem = z.infer<typeof PodProblem>;
+
+/** A container that runs another image than before the change. `from` and `to` are digests. */
+export const ImageChange = z.strictObject({ container: z.string(), from: z.string(), to: z.string() });
+
+export type ImageChange = z.infer<typeof ImageChange>;
+
+/** The pod that an unfinished rollout is waiting for: one that doesn't work, or one that is still terminating. */
+export const AwaitedPod = z.union([
+  PodProblem,
+  z.strictObject({ cause: z.literal('terminating'), pod: z.string() }),
+]);
+
+export type AwaitedPod = z.infer<typeof AwaitedPod>;
+
+/** Continues the description of an unfinished rollout. */
+export function describeAwaited(awaited: AwaitedPod | undefined): string {
+  if (awaited === undefined) return '';
+  if (awaited.cause === 'terminating')
+    return `. It is waiting for pod ${awaited.pod}, which is still terminating`;
+  const node = awaited.cause === 'not-ready' && awaited.excuse === 'node' ? `, because ${excuses.node}` : '';
+  return `. ${capitalise(describePodProblem(awaited, ' yet'))}${node}`;
+}
 
 /** A workload's health before a change. `restarted` means that it worked, but had restarted at some earlier time. */
 export const EarlierHealth = z.enum(['healthy', 'restarted', 'starting', 'failing', 'new']);
@@ -104,6 +127,7 @@ export const podReasons = {
       ...failure,
       isLaterPod: z.literal(true).optional(),
       staysVerified: z.literal(true).optional(),
+      newImage: ImageChange.optional(),
     },
     (reason) => `${describePodProblem(reason.problem)}, and ${describeServing(reason.serving)}`,
   ),
@@ -146,9 +170,9 @@ export const podReasons = {
   ),
   /** The time ran out, but new pods keep becoming ready. */
   'still-rolling-out': withParameters(
-    { ready: z.int(), wanted: z.int() },
+    { ready: z.int(), wanted: z.int(), awaited: AwaitedPod.optional() },
     (reason) =>
-      `its rollout is still making progress, with ${reason.ready} of ${reason.wanted} replicas ready`,
+      `its rollout is still making progress, with ${reason.ready} of ${reason.wanted} replicas ready${describeAwaited(reason.awaited)}`,
   ),
   'wait-cancelled': 'Chatelaine stopped waiting for its pods, because someone started an undo',
   /** The workload failed after the change, and works again. */
@@ -182,6 +206,11 @@ export function isInLaterPod(reason: Coded): boolean {
 
 export function staysVerified(reason: Coded): boolean {
   return isFailure(reason) && reason.code === 'pod-failing' && reason.staysVerified === true;
+}
+
+/** Returns the image that came with the value, if a pod fails with both. Either may be the cause. */
+export function newImageOf(reason: Coded): ImageChange | undefined {
+  return isFailure(reason) && reason.code === 'pod-failing' ? reason.newImage : undefined;
 }
 
 /** Whether the pods are held up by something other than the value, such as their image, a quota or another release. */
@@ -279,6 +308,11 @@ function describeExcuse(excuse: Excuse): string {
   return `Chatelaine doesn’t blame the new value, because ${excuses[excuse]}.`;
 }
 
+export function describeImageChange({ container, from, to }: ImageChange): string {
+  const shorten = (digest: string): string => digest.slice(0, 'sha256:'.length + 12);
+  return `Container ${container} now runs another image (${shorten(to)} instead of ${shorten(from)}).`;
+}
+
 /** Describes an exit from which a container has recovered. */
 export function describeRestart({ excuse, ...problem }: PodProblem): string {
   const cause = problem.cause === 'out-of-memory' ? 'it ran out of memory' : `exit code ${problem.exitCode}`;
@@ -290,6 +324,9 @@ export function describeRestart({ excuse, ...problem }: PodProblem): string {
 export function describeEarlierHealth(reason: FailureReason): string {
   const { before } = reason;
   const excuse = excuseOf(reason);
+  const image = newImageOf(reason);
+  if (image !== undefined)
+    return `${describeImageChange(image)} ${describeExcuse('new-image')} An undo would only restore the value. To restore the image, add \`@${image.from}\` to its name in Git.`;
   if (excuse !== undefined) return describeExcuse(excuse);
   return before === undefined
     ? 'Chatelaine can’t tell whether it was healthy before the change.'

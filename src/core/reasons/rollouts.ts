@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { count, plural } from '../text.ts';
 import { clauseOf, naming } from './phrase.ts';
+import { AwaitedPod, describeAwaited } from './pods.ts';
 import { phraseIn, type ReasonIn, schemaOfReasons, withParameters } from './table.ts';
 
 const PodCounts = z.object({ desired: z.int(), updated: z.int(), available: z.int(), oldPods: z.int() });
@@ -56,14 +57,17 @@ export function isPaused({ code }: RolloutProgress): boolean {
 export const rolloutReasons = {
   ...progress,
   'rollout-timed-out': withParameters(
-    { ready: z.int(), wanted: z.int(), progress: schemaOfReasons(progress) },
+    { ready: z.int(), wanted: z.int(), progress: schemaOfReasons(progress), awaited: AwaitedPod.optional() },
     (reason) => ({
-      its: `rollout timed out with ${reason.ready} of ${reason.wanted} replicas ready (${clauseOf(phraseIn(progress, reason.progress))})`,
+      its: `rollout timed out with ${reason.ready} of ${reason.wanted} replicas ready (${clauseOf(phraseIn(progress, reason.progress))})${describeAwaited(reason.awaited)}`,
     }),
   ),
-  'progress-deadline-exceeded': withParameters(PodCounts.shape, (counts) => ({
-    its: `new pods were not ready in time: ${describeCounts(counts)} (ProgressDeadlineExceeded)`,
-  })),
+  'progress-deadline-exceeded': withParameters(
+    { ...PodCounts.shape, awaited: AwaitedPod.optional() },
+    (reason) => ({
+      its: `new pods were not ready in time: ${describeCounts(reason)} (ProgressDeadlineExceeded)${describeAwaited(reason.awaited)}`,
+    }),
+  ),
   'restart-at-reverted': withParameters(
     { oldPods: z.int() },
     ({ oldPods }) =>

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { type ConsumerProgress, isFailingConsumer } from '../../changes/delivery/state.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { KeyPath, SecretMetadata } from '../../core/ports/vault.ts';
-import { excuseOf, isInLaterPod } from '../../core/reasons/pods.ts';
+import { excuseOf, isInLaterPod, newImageOf } from '../../core/reasons/pods.ts';
 import { findHazards } from '../../keys/state/restore.ts';
 
 /** Each reason completes "Chatelaine didn't roll back automatically, because …". */
@@ -53,6 +53,9 @@ export function isBrokenByChange(consumer: ConsumerProgress): boolean {
 
 /** Returns why none of the failing workloads justifies a rollback, or undefined if one does. */
 export function findObstacleInPods(consumers: readonly ConsumerProgress[]): Obstacle | undefined {
+  // The clients of a server fail with it.
+  if (consumers.some(({ isServer, reason }) => isServer && newImageOf(reason) !== undefined))
+    return 'other-cause';
   if (consumers.some(isBrokenByChange)) return undefined;
   if (consumers.some(({ reason }) => isInLaterPod(reason))) return 'later-pod';
   const isExcused = consumers.filter(isFailingConsumer).some(({ reason }) => excuseOf(reason) !== undefined);

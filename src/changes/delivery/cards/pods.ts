@@ -3,7 +3,7 @@
 import { type Card, sentence, type Text } from '../../../core/cards/card.ts';
 import { shell } from '../../../core/cards/shell-command.ts';
 import { locate, noFocus } from '../../../core/names/locate.ts';
-import { describeRestart } from '../../../core/reasons/pods.ts';
+import { describeImageChange, describeRestart } from '../../../core/reasons/pods.ts';
 import { describeReason } from '../../../core/reasons/reason.ts';
 import type { Context } from '../../../engine/operation.ts';
 import { visibleNamespaces } from '../../../engine/permissions/permissions.ts';
@@ -11,9 +11,10 @@ import { type ConsumerProgress, formatWorkload } from '../state.ts';
 
 const maxDescribed = 3;
 
-/** Describes the exits and failures that aren't held against the value. */
+/** Describes the exits, failures and new images that don't change the result. */
 export function excusedRestartLines(consumers: readonly ConsumerProgress[]): readonly Text[] {
-  const lines = consumers.flatMap(({ excusedRestart, reason }) => [
+  const lines = consumers.flatMap(({ excusedRestart, reason, state, newPods }) => [
+    ...(state === 'ready' && newPods?.newImage ? [describeImageChange(newPods.newImage)] : []),
     ...(excusedRestart === undefined ? [] : [describeRestart(excusedRestart)]),
     ...(reason?.code === 'superseded' ? [sentence(describeReason(reason))] : []),
   ]);

@@ -1,10 +1,11 @@
 /** Decides which pods can blame a value: only those of its own rollout. The wait, the watch and every recheck ask this. */
 
 import type { Pod } from '../../../core/ports/pods.ts';
-import { isFailure, type PodProblem } from '../../../core/reasons/pods.ts';
+import { type ImageChange, isFailure, type PodProblem } from '../../../core/reasons/pods.ts';
 import type { Reason } from '../../../core/reasons/reason.ts';
 import type { ConsumerProgress, NewPods } from '../state.ts';
 import { isNewPod, revisionsOf, withReason } from './evidence.ts';
+import { findImageChanges } from './images.ts';
 
 type Rollout = Pick<ConsumerProgress, 'before' | 'newPods'>;
 
@@ -55,13 +56,26 @@ export function failureReason(
   if (pod !== undefined && isOfOtherRollout(pod, rollout))
     return { code: 'rollout-replaced', problem, serving, wasVerified: verifiedUntil !== undefined };
   const isLaterPod = pod !== undefined && pod.createdAt > (verifiedUntil ?? Number.POSITIVE_INFINITY);
+  const newImage = pod && findSuspectImage(pod, problem, rollout);
   return {
     code: 'pod-failing',
     problem,
+    ...(newImage && { problem: { ...problem, excuse: 'new-image' }, newImage }),
     serving,
     before: rollout.before?.health,
     ...(isLaterPod && { isLaterPod }),
   };
+}
+
+/** No image explains a pull or a configuration that fails because of the Secret. */
+function findSuspectImage(
+  pod: Pod,
+  { cause, container, excuse }: PodProblem,
+  { before }: Rollout,
+): ImageChange | undefined {
+  if (excuse !== undefined || cause === 'image-pull' || cause === 'config-error') return undefined;
+  const changes = findImageChanges([pod], before);
+  return changes.find((each) => each.container === container) ?? changes[0];
 }
 
 /** A reason that isn't a failure leaves the workload unverified. */

@@ -7,17 +7,20 @@ import { countServing, type FailureRules, findFailure, findPodProblem } from '..
 import { usualStartMs } from '../../verdict/pod-starts.ts';
 import { valueReadAt } from '../../verdict/pod-values.ts';
 import type { ConsumerProgress, NewPods, PodBaseline } from '../state.ts';
+import { imagesOf } from './images.ts';
 
 /** Summarises a workload's pods before its Secret changes. */
 export function podBaselineOf(pods: readonly Pod[], rules: FailureRules): PodBaseline {
   const starts = pods.flatMap(({ containers }) =>
     containers.flatMap(({ runningSince }) => runningSince ?? []),
   );
+  const images = imagesOf(pods);
   return {
     health: healthOf(pods, rules),
     revisions: revisionsOf(pods),
     lastStartAt: starts.reduce((latest, each) => Math.max(latest, each), 0),
     startMs: usualStartMs(pods.filter((pod) => countServing([pod], rules) === 1)),
+    ...(images.length > 0 && { images }),
   };
 }
 

@@ -11,6 +11,7 @@ import { isKnownError } from '../../../core/errors.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import { type Permit, permitted } from '../../../core/permit.ts';
 import { type RolloutBaseline, type RolloutOutcome, runsPods } from '../../../core/ports/workloads.ts';
+import type { AwaitedPod } from '../../../core/reasons/pods.ts';
 import { errorReason, type Reason, withClause } from '../../../core/reasons/reason.ts';
 import { isPaused } from '../../../core/reasons/rollouts.ts';
 import type { StepContext } from '../../../engine/operation.ts';
@@ -284,7 +285,8 @@ function newPodsOf({ by, before, newPods }: ConsumerProgress, restart: NewPods, 
 }
 
 function withResult(consumer: ConsumerProgress, result: PodResult): ConsumerProgress {
-  if (result.state === 'unfinished') return { ...consumer, ...describeRollout(result.outcome) };
+  if (result.state === 'unfinished')
+    return { ...consumer, ...describeRollout(result.outcome, result.awaited) };
   return withReason(
     { ...consumer, newPods: result.newPods ?? consumer.newPods, excusedRestart: result.excusedRestart },
     result.state,
@@ -292,18 +294,26 @@ function withResult(consumer: ConsumerProgress, result: PodResult): ConsumerProg
   );
 }
 
-function describeRollout(outcome: RolloutOutcome): Pick<ConsumerProgress, 'state' | 'reason' | 'why'> {
+function describeRollout(
+  outcome: RolloutOutcome,
+  awaited?: AwaitedPod,
+): Pick<ConsumerProgress, 'state' | 'reason' | 'why'> {
   switch (outcome.state) {
     case 'ready':
       return { state: 'ready', reason: undefined, why: undefined };
-    case 'failed':
-      return { state: 'failed', ...withClause(outcome.reason) };
+    case 'failed': {
+      const { reason } = outcome;
+      return {
+        state: 'failed',
+        ...withClause(reason.code === 'progress-deadline-exceeded' ? { ...reason, awaited } : reason),
+      };
+    }
     case 'late': {
       const { ready, wanted, progress } = outcome;
       const reason: Reason =
         wanted === 0 || isPaused(progress)
           ? progress
-          : { code: 'rollout-timed-out', ready, wanted, progress };
+          : { code: 'rollout-timed-out', ready, wanted, progress, awaited };
       return { state: 'late', ...withClause(reason) };
     }
     case 'gone':

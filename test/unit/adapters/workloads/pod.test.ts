@@ -107,3 +107,15 @@ test('tells when each container reads its Secrets', () => {
     { isInit: false, references: [{ secret: 'env', readAt: 'container-start' }] },
   ]);
 });
+
+const digest = `sha256:${'a'.repeat(64)}`;
+
+test.each([
+  [`docker.io/library/nginx@${digest}`, digest],
+  [`docker-pullable://nginx@${digest}`, digest],
+  [digest, digest],
+  ['', undefined],
+  [null, undefined],
+])('the imageID %s has the digest %s', (imageID, expected) => {
+  expect(read({ containerStatuses: [{ name: 'app', imageID }] }).containers[0]?.imageDigest).toBe(expected);
+});

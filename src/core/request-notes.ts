@@ -171,7 +171,7 @@ const wording = {
 
   // This names the problems, as sentences.
   'entry-not-applied': (problems) => problems.join(' '),
-  'generated-anyway': (problems) => `${problems.join(' ')} To enter a value instead, use --kind typed.`,
+  'generated-anyway': (problems) => [...problems, 'To enter a value instead, use --kind typed.'].join(' '),
   'scheduled-anyway': (problems) => problems.join(' '),
   'key-not-delivered': (problems) => problems.join(' '),
   'template-gap': (problems) => problems.join(' '),

@@ -12,15 +12,17 @@ import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { unusedFlagLines } from '../../../core/unused-flags.ts';
 import type { CommandContext } from '../../../interfaces/dispatcher/command.ts';
 import { keyNamesOf, userProvidedNames, type ValueSourceOptions } from '../../../keys/values/sources.ts';
+import { parseTarget } from '../../../workflows/proposals/parse-target.ts';
+import type { ProposeState } from '../../../workflows/proposals/proposal.ts';
 import type { NewSecretRequest } from '../../../workflows/proposals/request.ts';
 import { applyWithoutPullRequest } from '../apply/apply.ts';
 import { planAddition, secretToExtend } from '../plan/addition.ts';
 import { askForValues } from '../plan/bootstrap-values.ts';
 import { planEdit } from '../plan/edit.ts';
 import { planNewSecret } from '../plan/new.ts';
-import { withCardNotes } from '../plan/state.ts';
+import { withCardNotes, withReviewNote } from '../plan/state.ts';
 import { startProposal } from '../propose/propose.ts';
-import { generateAddedKeys } from '../revisions/added-keys.ts';
+import { findProposalAdding, generateAddedKeys } from '../revisions/added-keys.ts';
 import { choosePathCard, confirmGuessCard } from './cards.ts';
 import { withOwnCommit } from './own-commit.ts';
 import { chooseSources } from './sources.ts';
@@ -42,10 +44,18 @@ export async function proposeSecret(routed: CommandContext, args: NewArguments):
     ...sourceOptions
   } = args;
   const target = targetOfChange(routed, args);
+  const mayEnter = await mayEnterValues(routed, target, keys);
+  const { sources, warnings } = chooseSources(routed, keys, sourceOptions, {
+    target,
+    category,
+    location,
+    database,
+    mayEnter,
+  });
   const request: NewSecretRequest = {
     target,
     category,
-    sources: chooseSources(routed, keys, sourceOptions, { target, category, location, database }),
+    sources,
     dnsNames: dns,
     path,
     directory,
@@ -57,12 +67,12 @@ export async function proposeSecret(routed: CommandContext, args: NewArguments):
   const context = secret === undefined ? inMountOfStore(routed, args) : routed;
   const notes = unusedMountLines(args);
   try {
-    if (secret !== undefined) return await addToExisting(context, request, secret);
+    if (secret !== undefined) return await addToExisting(context, request, secret, warnings);
     // A bootstrap secret's values are encrypted into the pull request, so they are needed now. Other values are
     // entered after the merge.
     if (category === 'bootstrap' && userProvidedNames(request.sources).length > 0)
-      return await askForValues(context, request, notes);
-    return await proposeOrAsk(context, request, { ...args, target });
+      return await askForValues(context, request, [...notes, ...warnings]);
+    return await proposeOrAsk(context, request, { ...args, target }, warnings);
   } catch (error) {
     if (isKnownError(error, 'path-unclear')) return { card: choosePathCard(error, { ...args, target }) };
     if (category !== 'bootstrap' || !isKnownError(error, 'manifest-exists'))
@@ -75,16 +85,37 @@ export async function proposeSecret(routed: CommandContext, args: NewArguments):
   }
 }
 
+/** For keys that a reviewer added, this command is the requester's choice to generate them instead. */
+async function mayEnterValues(
+  context: CommandContext,
+  target: string,
+  keys: NewArguments['properties'],
+): Promise<boolean> {
+  const { actor, permissions, view } = context;
+  return (
+    actor.surface === 'slack' &&
+    permissions.allows(actor, 'set', { namespace: parseTarget(target, view).namespace }) &&
+    (await findProposalAdding(context, target, keys)) === undefined
+  );
+}
+
 async function proposeOrAsk(
   context: CommandContext,
   request: NewSecretRequest,
   args: NewArguments,
+  warnings: readonly string[],
 ): Promise<CommandReply> {
   const { state, guess } = await planNewSecret(context, request);
-  // Scripts and agents can't answer a question, so they get the best guess with a warning.
+  // Scripts and agents can't answer a question, so they get the best guess with a warnings.
   if (guess !== undefined && context.actor.surface === 'slack')
     return { card: confirmGuessCard(guess, args) };
-  return { operationCard: await startProposal(context, withCardNotes(state, unusedMountLines(args))) };
+  const noted = withCardNotes(withWarnings(state, warnings), unusedMountLines(args));
+  return { operationCard: await startProposal(context, noted) };
+}
+
+/** A repeated request has no sources, because it keeps the values that Vault has. */
+function withWarnings(state: ProposeState, warnings: readonly string[]): ProposeState {
+  return state.sources.length === 0 ? state : warnings.reduce(withReviewNote, state);
 }
 
 function unusedFormatLines({ kind, length, alphabet, comment, user }: ValueSourceOptions): readonly string[] {
@@ -102,12 +133,13 @@ async function addToExisting(
   context: CommandContext,
   request: NewSecretRequest,
   secret: SyncedSecret,
+  warnings: readonly string[],
 ): Promise<CommandReply> {
   if (request.directory !== undefined) context.addNote?.('existing-file', '--directory');
   if (request.store !== undefined) context.addNote?.('existing-file', '--store');
-  const card = await generateAddedKeys(context, request);
+  const card = await generateAddedKeys(context, request, warnings);
   if (card !== undefined) return { card };
-  const state = await planAddition(context, request, secret);
+  const state = withWarnings(await planAddition(context, request, secret), warnings);
   const start = state.files.length === 0 ? applyWithoutPullRequest : startProposal;
   return { operationCard: await start(context, state) };
 }

@@ -3,7 +3,7 @@
 import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts';
 import type { Card } from '../../../core/cards/card.ts';
 import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
-import { type CommitId, formatObjectName, type VaultPath } from '../../../core/names/names.ts';
+import { type CommitId, formatObjectName, type KeyName, type VaultPath } from '../../../core/names/names.ts';
 import { listKeys, plural } from '../../../core/text.ts';
 import type { PassedPlan, PlannedWork } from '../../../engine/operation.ts';
 import { existingKeyNames } from '../../../keys/selection/existing.ts';
@@ -26,6 +26,7 @@ import { pullRequestLinks } from '../cards.ts';
 export async function generateAddedKeys(
   context: ProposalContext & { reviewWork(work: PlannedWork): Promise<PassedPlan> },
   request: NewSecretRequest,
+  warnings: readonly string[],
 ): Promise<Card | undefined> {
   const { actor, permissions, secretSync, call } = context;
   const gitops = requireProposalServices(context.gitops);
@@ -51,6 +52,7 @@ export async function generateAddedKeys(
   const progress = {
     ...record.progress,
     written: plannedWrite(sources, where, addedKeys),
+    notes: [...warnings, ...record.progress.notes].slice(0, 10),
     revision: revision && { ...revision, addedKeys },
   };
   const updated = { ...record, sources, progress };
@@ -72,23 +74,32 @@ export async function generateAddedKeys(
   };
 }
 
+/** Finds the request to whose pull request a reviewer added all these keys. */
+export async function findProposalAdding(
+  { gitops, view, call }: Pick<ProposalContext, 'gitops' | 'view' | 'call'>,
+  name: string,
+  keys: readonly KeyName[],
+): Promise<StoredProposal | undefined> {
+  if (gitops === undefined || keys.length === 0) return undefined;
+  const target = formatObjectName(parseTarget(name, view));
+  return (await gitops.proposals.list(call)).find(
+    ({ record }) =>
+      isInMount(gitops, record) &&
+      targetInView(gitops, record) === target &&
+      keys.every((key) => record.progress.revision?.addedKeys.includes(key)),
+  );
+}
+
 async function findWaiting(
   context: ProposalContext,
   request: NewSecretRequest,
 ): Promise<
   { readonly stored: StoredProposal; readonly merged: CommitId; readonly path: VaultPath } | undefined
 > {
-  const { vault, view, call } = context;
-  const gitops = requireProposalServices(context.gitops);
+  const { vault, call } = context;
   const keys = keyNamesOf(request.sources);
-  if (keys.length === 0 || userProvidedNames(request.sources).length > 0) return undefined;
-  const target = formatObjectName(parseTarget(request.target, view));
-  const stored = (await gitops.proposals.list(call)).find(
-    ({ record }) =>
-      isInMount(gitops, record) &&
-      targetInView(gitops, record) === target &&
-      keys.every((key) => record.progress.revision?.addedKeys.includes(key)),
-  );
+  if (userProvidedNames(request.sources).length > 0) return undefined;
+  const stored = await findProposalAdding(context, request.target, keys);
   if (stored === undefined) return undefined;
   const { merged, path } = stored.record;
   if (merged === undefined || path === undefined) return undefined;

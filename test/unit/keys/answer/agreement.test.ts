@@ -105,8 +105,6 @@ function lineAbout(text: string, start: string): string {
   return text.split('\n').find((line) => line.includes(start)) ?? '';
 }
 
-const sourceInNew = (guess) => (guess.endsWith('setting') ? 'recipe' : 'person');
-
 describe.each(secrets)('%s', (image, names) => {
   const keys = names.split(' ');
 
@@ -139,8 +137,13 @@ describe.each(secrets)('%s', (image, names) => {
     if (guess !== undefined && !guess.endsWith('login')) {
       expect.soft(preview, 'leaked offers').not.toContain('Vault-only');
       const request = { target: app, category: 'application' };
-      const [source] = chooseSources({ actor: { surface: 'slack' } }, [key], { kind: 'password' }, request);
-      expect.soft(source.by, 'new').toBe(sourceInNew(guess));
+      const { sources } = chooseSources(
+        { actor: { surface: 'slack' } },
+        [key],
+        { kind: 'password' },
+        request,
+      );
+      expect.soft(sources[0].by, 'new').toBe('person');
     }
 
     expect(await open(image, keys, key).follow(`secret todo ${app}`), 'todo').toBe(ending);

@@ -7,7 +7,14 @@ test.each([
   ['slack', 'OPENAI_API_KEY', { location: 'vault-only' }, 'recipe', []],
   ['slack', 'OPENAI_API_KEY', { category: 'bootstrap' }, 'recipe', ['generated-anyway']],
   ['terminal', 'OPENAI_API_KEY', {}, 'recipe', ['generated-anyway']],
-  ['slack', 'DB_USER', {}, 'recipe', ['generated-anyway']],
+  ['slack', 'DB_USER', {}, 'person', ['entered-instead']],
+  ['slack', 'SMTP_PORT', {}, 'person', ['entered-instead']],
+  ['slack', 'SMTP_PORT', { mayEnter: false }, 'recipe', ['generated-anyway']],
+  ['slack', 'SMTP_PORT', { location: 'shared' }, 'recipe', ['generated-anyway']],
+  ['slack', 'OPENAI_API_KEY', { mayEnter: false }, 'person', ['entered-instead']],
+  ['slack', 'DB_PASSWORD', {}, 'person', ['entered-instead']],
+  ['slack', 'DB_PASSWORD', { database: 'db' }, 'recipe', []],
+  ['mcp', 'DB_PASSWORD', {}, 'recipe', ['generated-anyway']],
   ['terminal', 'DB_USER', {}, 'recipe', ['generated-anyway']],
   ['slack', 'SMTP_PASSWORD', {}, 'person', ['entered-instead']],
   ['terminal', 'SMTP_PASSWORD', {}, 'recipe', ['generated-anyway']],
@@ -16,12 +23,12 @@ test.each([
 ])('in %s, %s with %o gets its value by %s', (surface, key, more, by, codes) => {
   const notes = collectNotes();
   const request = { target: 'home/notebook', category: 'application', ...more };
-  const [source] = chooseSources(
+  const { sources } = chooseSources(
     { actor: { surface }, addNote: notes.add },
     [key],
     { kind: 'password' },
     request,
   );
-  expect(source.by).toBe(by);
+  expect(sources[0].by).toBe(by);
   expect(notes.list().map(({ code }) => code)).toEqual(codes);
 });

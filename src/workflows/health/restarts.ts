@@ -56,5 +56,7 @@ export function loopLines({ node, restarts, since, at }: RestartLoop, address = 
     pod === undefined
       ? 'To see why, check its log, and whether it runs out of memory.'
       : ['To see why, look for “Last State”: ', shell`kubectl describe pod -n ${pod.namespace} ${name}`],
+    // The record doesn't say whether the bot could see the pods.
+    'If these restarts were planned, such as for upgrades, you can ignore them.',
   ];
 }

@@ -45,10 +45,9 @@ export async function disaster(setup: Setup, page?: string): Promise<void> {
   await expectGreen(setup, '/vault snapshot');
 }
 
-/** The earlier outages have restarted the nodes often enough to count as a loop, which the status names for a day. */
 async function expectThreeVoters(setup: Setup): Promise<boolean> {
   const { text } = await chatOf(setup).ask('/vault status');
-  expect(text).toMatch(/Vault is up(?:, but \S+ keeps restarting)?$/m);
+  expect(text).toMatch(/Vault is up$/m);
   expect(text).toContain('3 voters; can tolerate 1 node failure');
   return true;
 }

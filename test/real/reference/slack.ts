@@ -27,11 +27,8 @@ export function watchAlerts({ slack }: Setup): Alerts {
   const entries = () =>
     slack.conversation(people.admin, channels.platform).filter(({ threadTs }) => !threadTs);
   const earlier = new Set(entries().map(({ ts }) => ts));
-  // Several outages in a row can count as a restart loop, whose warning lasts a day.
   const all = () =>
-    entries()
-      .flatMap((entry) => (earlier.has(entry.ts) ? [] : showEntry(entry, namesOf(slack))))
-      .filter((text) => !/^🟠 \S+ keeps restarting/.test(text));
+    entries().flatMap((entry) => (earlier.has(entry.ts) ? [] : showEntry(entry, namesOf(slack))));
   const matching = (pattern: RegExp) =>
     until(async () => all().find((text) => pattern.test(text)) ?? expect.fail(all().join('\n')), {
       what: `an alert that matches ${pattern}`,

@@ -14,13 +14,14 @@ import { type ChangeSource, pastSealOutage, withInterruptedChanges } from '../in
 import { Monitor } from '../monitor.ts';
 import { type SharedMonitorOptions, withVaultAndCluster } from '../monitor-options.ts';
 import { monitorRestarts } from '../restart/alert.ts';
+import type { PodSource } from '../restart/pods.ts';
 import { type SealCardOptions, sealCard, sealEntryCard } from './cards.ts';
 import { type Observation, updateSeals } from './incidents.ts';
 import { VaultObserver, type VaultSources } from './observe.ts';
 import { reconcileSeals } from './reconcile.ts';
 import { hideFaultIncident, restoreFaultIncident } from './stored-faults.ts';
 
-export interface MonitoredVault extends VaultSources {
+export interface MonitoredVault extends VaultSources, PodSource {
   readonly vault: VaultSources['vault'] & Pick<Vault, 'expiringCertificate'>;
   readonly name: string;
   /** The Vault's name in alerts. Undefined if there is only one. */

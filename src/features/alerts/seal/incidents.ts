@@ -64,6 +64,8 @@ interface Transition {
   readonly before: SealState;
   readonly state: SealState;
   readonly at: number;
+  /** The nodes in a restart loop that are down. */
+  readonly looping: readonly ObservedReplica[];
 }
 
 /**
@@ -87,7 +89,7 @@ export function updateSeals(stored: SealState, observation: Observation, rules: 
   }
   // An active node is no proof of a recovery. The evidence follows within seconds.
   if (observation.evidence === 'unknown' && isImprovement(open, severity)) return before;
-  const transition: Transition = { open, before, state, at: observation.at };
+  const transition: Transition = { open, before, state, at: observation.at, looping };
   const next =
     severity === undefined
       ? updateRecovering(transition, rules)
@@ -100,10 +102,13 @@ function isBrieflyDown({ name, downSince }: ObservedReplica, { at, brieflyDown =
   return brieflyDown.includes(name) && at - Date.parse(downSince ?? '') < maxShortMs;
 }
 
-/** A loop would keep one incident open for ever, and a lasting seal would only be one more reply in its thread. */
+/**
+ * A loop would keep one incident open for ever, and a lasting seal would only be one more reply in its thread. An
+ * incident whose resync hasn't finished stays open, because nothing updates its message after it has ended.
+ */
 function endRecovered(state: SealState, at: number): SealState {
   const open = findOpenIncident(state);
-  return open?.calmSince
+  return open?.calmSince && open.resync?.endedAt
     ? updateIncident(state, open.number, () => ({ ...open, endedAt: isoTime(at) }))
     : state;
 }
@@ -277,15 +282,26 @@ function countDownNodes({ replicas }: SealState): number {
   return replicas.filter((node) => !isWorking(node)).length;
 }
 
-function changeOutcome({ open, before, state }: Transition, severity: Severity): string | undefined {
-  if (severity === open.severity && state.fault?.cause === before.fault?.cause) return undefined;
+/** Whether a restart in a loop has turned into a lasting outage, for which nobody has been mentioned. */
+function isNewLastingOutage({ open, looping, at }: Transition, severity: Severity): boolean {
+  const isNew = ({ downSince = isoTime(at) }: ObservedReplica): boolean =>
+    at - Date.parse(downSince) >= maxShortMs && (open.mentionedAt ?? '') < downSince;
+  return severity === 'emergency' && looping.some(isNew);
+}
+
+function changeOutcome(transition: Transition, severity: Severity): string | undefined {
+  const { open, before, state } = transition;
+  const isSame = severity === open.severity && state.fault?.cause === before.fault?.cause;
+  if (isSame && !isNewLastingOutage(transition, severity)) return undefined;
   return severity === 'emergency' ? describeOutage(state.replicas, state.fault) : describeReturn(before);
 }
 
 /** Minimum time between two mentions of the unseal key holders for emergencies in the same incident. */
 const minMentionIntervalMs = 30 * 60_000;
 
-function shouldMention({ open, before, state, at }: Transition, severity: Severity): boolean {
+function shouldMention(transition: Transition, severity: Severity): boolean {
+  if (isNewLastingOutage(transition, severity)) return true;
+  const { open, before, state, at } = transition;
   const wasServing =
     open.severity !== 'emergency' || (isLoginFault(before.fault) && !isLoginFault(state.fault));
   if (severity !== 'emergency' || !wasServing) return false;

@@ -162,6 +162,7 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
                 expiringCertificate: () => world.certificate,
               },
               cluster,
+              workloads: cluster,
               secretSync: guardedBy(() => dead.has(name), cluster, [
                 'revalidateStore',
                 'forceSync',

@@ -2,6 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { restartLoopCard } from '../../../../../src/features/alerts/restart/cards.ts';
 import { updateRestarts } from '../../../../../src/features/alerts/restart/incidents.ts';
 import { ShortRestarts } from '../../../../../src/features/alerts/restart/observe.ts';
+import { applyResync } from '../../../../../src/features/alerts/resync/progress.ts';
+import { sealCard } from '../../../../../src/features/alerts/seal/cards.ts';
 import { updateSeals } from '../../../../../src/features/alerts/seal/incidents.ts';
 import { openLoops, restartRecord } from '../../../../../src/workflows/health/restarts.ts';
 import { findOpenIncident, initialSealState } from '../../../../../src/workflows/health/seal-state.ts';
@@ -20,6 +22,7 @@ class Polls {
   seals = initialSealState;
   restarts = restartRecord.empty;
   observer = new ShortRestarts();
+  resyncMs = 5_000;
 
   see(seconds, ...nodes) {
     const replicas = nodes.map((node, index) => ({ name: `vault-${index}`, ...node }));
@@ -28,8 +31,15 @@ class Polls {
       const seen = { at: this.at, replicas, brieflyDown: this.observer.observe(replicas, this.at) };
       this.seals = updateSeals(this.seals, seen, { stableMs: 300_000, looping: this.looping });
       this.restarts = updateRestarts(this.restarts, [...this.observer.latest.values()], this.at);
+      this.finishResync();
     }
     return this;
+  }
+
+  finishResync() {
+    const { number, resync } = this.alert ?? {};
+    if (resync === undefined || this.at - Date.parse(resync.since) < this.resyncMs) return;
+    this.seals = applyResync(this.seals, number, { ...resync, endedAt: new Date(this.at).toISOString() });
   }
 
   restart(times, down = sealed, working = up, seconds = 5) {
@@ -103,6 +113,7 @@ describe('the warning about a restart loop', () => {
   ])('says how to find the cause at %s', (address, advice) => {
     const [loop] = new Polls().restart(3).restarts.incidents;
     expect(wordsOf(restartLoopCard(loop, address))).toMatch(advice);
+    expect(wordsOf(restartLoopCard(loop, address))).toMatch(/were planned.*you can ignore them/);
   });
 });
 
@@ -123,6 +134,42 @@ describe('in a restart loop', () => {
     expect(polls.see(10, stopped).see(20, sealed).alert).toBeUndefined();
     const { alert } = polls.see(1, sealed);
     expect(alert).toMatchObject({ number: last + 1, since, mentionedAt: new Date(polls.at).toISOString() });
+  });
+
+  /** The node goes down again before the resync after its third restart has finished. */
+  function duringResync() {
+    return Object.assign(new Polls(), { resyncMs: 60_000 }).restart(3);
+  }
+
+  test.each([
+    ['the only node', [sealed], [up]],
+    ['a standby', [sealed, up, standby], [standby, up, standby]],
+  ])('a later resync settles the alert if %s restarts during a resync', (_, down, back) => {
+    const { seals } = duringResync()
+      .see(5, ...down)
+      .see(70, ...back)
+      .see(5, ...down);
+    const cards = seals.incidents.map((each) =>
+      sealCard(seals, each, { mention: [], addresses: new Map(), stableMs: 300_000 }),
+    );
+    expect(cards).toMatchObject([{ state: 'success', title: 'Vault has recovered' }]);
+    expect(findOpenIncident(seals)).toBeUndefined();
+  });
+
+  test('a seal during a resync mentions the key holders once, after 30 seconds', () => {
+    const polls = duringResync();
+    const mentions = () => polls.alert.entries.filter(({ mention }) => mention);
+    polls.see(30, sealed);
+    expect(mentions()).toEqual([]);
+    polls.see(1, sealed);
+    expect(mentions()).toMatchObject([{ title: 'Vault is sealed and can’t serve secrets' }]);
+    polls.see(120, sealed);
+    expect(mentions()).toHaveLength(1);
+  });
+
+  test('a standby’s lasting seal during a resync mentions nobody', () => {
+    const { alert } = duringResync().see(60, sealed, up, standby);
+    expect(alert.entries.filter(({ mention }) => mention)).toEqual([]);
   });
 
   test('a new leader also opens a new incident for a lasting seal', () => {

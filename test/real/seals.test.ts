@@ -145,7 +145,7 @@ describe('one Vault node', () => {
     expect(text).toContain('Vault is still serving secrets, but can’t tolerate another node failure.');
     expect(text).toContain(`${active.name} is active.`);
     expect(text).toContain(`${third.name} is a standby.`);
-    expect(text).toContain(`3 key holders must each run this command to unseal ${sealed.name}:`);
+    expect(text).toContain(`3 key holders must each run this command to unseal ${sealed.name}.`);
     expect(text).toContain(`bao operator unseal -address=${sealed.address}`);
     const before = threadOf(1);
     const [first = '', second = '', last = ''] = vault.shares;
@@ -201,7 +201,7 @@ describe('all Vault nodes', () => {
     await saying(
       3,
       'vault-0 is a standby.',
-      'to unseal vault-1, then do the same for each of the other nodes:',
+      'to unseal vault-1, then do the same for each of the other nodes.',
     );
     await vault.unseal(second);
     await inThread(3, 'Vault is serving secrets again');

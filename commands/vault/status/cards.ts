@@ -12,7 +12,7 @@ import {
 } from '../../../src/core/ports/sync-health.ts';
 import type { RaftPeer, RaftStatus, Replica, VaultSession } from '../../../src/core/ports/vault.ts';
 import { isLoginFault } from '../../../src/core/ports/vault-health.ts';
-import { count, listInProse } from '../../../src/core/text.ts';
+import { count, listInProse, plural } from '../../../src/core/text.ts';
 import { describeDuration } from '../../../src/core/time.ts';
 import { instructions, lastCheckLines } from '../../../src/workflows/health/instructions.ts';
 import { nextRefreshes } from '../../../src/workflows/health/next-refreshes.ts';
@@ -51,8 +51,8 @@ function healthCard(vaultStatus: VaultStatus): Card {
     title: titleOf(vaultStatus),
     ...(isDown ? { isLoud: true } : {}),
     lines: [
-      ...(isDown ? [describeImpact(replicas, fault)] : []),
       ...(isComplete ? [] : instructions(replicas, [], { addresses, fault })),
+      ...(isDown ? [describeImpact(replicas, fault)] : []),
       ...(session.state === 'logged-in' ? [] : [['Login: ', ...[describeSession(session)].flat()]]),
       ...stores.filter(isBroken).map((store) => `${describeStore(store, secrets)}.`),
       ...syncLines(vaultStatus),
@@ -175,7 +175,8 @@ function describePeer(peer: RaftPeer | undefined): string {
   if (peer === undefined) return '';
   if (peer.role === 'leader') return 'leader';
   if (peer.role === 'non-voter') return 'non-voter';
-  return peer.entriesBehind === 0 ? 'up to date' : `${peer.entriesBehind} behind`;
+  if (peer.entriesBehind > 0) return `${peer.entriesBehind} behind`;
+  return peer.healthy ? 'up to date' : 'unhealthy';
 }
 
 function describeRaft(raft: RaftStatus): string {
@@ -186,20 +187,23 @@ function describeRaft(raft: RaftStatus): string {
 }
 
 function raftLines(raft: RaftStatus, replicas: readonly Replica[]): readonly string[] {
-  const { nonVoters, lagging, outsiders } = findRaftProblems(raft, replicas);
+  const { nonVoters, unhealthy, outsiders } = findRaftProblems(raft, replicas);
   return [
     ...nonVoters.map(({ name }) => `${name} is not a Raft voter.`),
-    ...lagging.map(laggingLine),
+    ...unhealthy.map(unhealthyLine),
     ...outsiders.map(
       ({ name }) => `${name} is unsealed, but is not a Raft peer. It must rejoin the cluster.`,
     ),
   ];
 }
 
-function laggingLine({ name, entriesBehind: behind, lastContactMs: silentMs }: RaftPeer): string {
+/** Raft doesn't say why, and a sealed node only falls behind once something is written. */
+function unhealthyLine({ name, entriesBehind: behind, lastContactMs: silentMs }: RaftPeer): string {
   const silent =
     silentMs === undefined ? '' : ` Its last contact with the leader was ${describeDuration(silentMs)} ago.`;
-  return `${name} is ${behind} Raft ${behind === 1 ? 'entry' : 'entries'} behind the leader.${silent}`;
+  const lag =
+    behind === 0 ? '' : ` It is ${behind} Raft ${plural(behind, 'entry', 'entries')} behind the leader.`;
+  return `${name} is unhealthy, and may be sealed, down or cut off.${lag}${silent}`;
 }
 
 function describeSession({ state, method, role, expires, why }: VaultSession): Text {

@@ -72,15 +72,17 @@ export interface VaultStatus {
 export function findRaftProblems(
   raft: RaftStatus,
   replicas: readonly Replica[],
-): Readonly<Record<'nonVoters' | 'lagging', readonly RaftPeer[]> & { outsiders: readonly Replica[] }> {
+): Readonly<Record<'nonVoters' | 'unhealthy', readonly RaftPeer[]> & { outsiders: readonly Replica[] }> {
   const peers = raft.state === 'unknown' ? [] : raft.peers;
   // If no configured node name matches a Raft node ID, the names just differ, and every node would look missing.
   const areNamesKnown = peers.some(
     (peer) => !peer.hasRandomId && replicas.some(({ name }) => name === peer.name),
   );
+  const sealed = replicas.filter(({ state }) => state === 'sealed').map(({ name }) => name);
   return {
     nonVoters: peers.filter(({ role }) => role === 'non-voter'),
-    lagging: peers.filter(({ healthy }) => !healthy),
+    // A node that is known to be sealed needs no second explanation.
+    unhealthy: peers.filter(({ name, healthy }) => !healthy && !sealed.includes(name)),
     outsiders: replicas.filter(
       (each) => areNamesKnown && isWorking(each) && peerOf(each.name, raft) === undefined,
     ),

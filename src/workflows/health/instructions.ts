@@ -85,9 +85,9 @@ function unsealLines(
   const address = addresses.get(first.name);
   const then = others.length === 0 ? '' : ', then do the same for each of the other nodes';
   return [
-    ...(first.isMigrating ? [migrationAdvice] : []),
-    [...names, `${describeHoldersNeeded(first, people)} to unseal ${first.name}${then}:`],
     [address === undefined ? botCommand('vault unseal') : unsealCommand(address, first)],
+    [...names, `${describeHoldersNeeded(first, people)} to unseal ${first.name}${then}.`],
+    ...(first.isMigrating ? [migrationAdvice] : []),
   ];
 }
 

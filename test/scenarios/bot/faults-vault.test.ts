@@ -59,7 +59,7 @@ describe('Vault', () => {
       'failure',
       'Vault is sealed and can’t serve secrets',
       'Running apps keep their current secrets.',
-      '3 key holders must each run this command to unseal vault-0, then do the same for each of the other nodes:',
+      '3 key holders must each run this command to unseal vault-0, then do the same for each of the other nodes.',
       'sealed (0 of 3 keys)',
     );
     await expectCard(world, '/secret sync media/shut', 'failure', 'Vault is sealed', 'Nothing was changed');

@@ -82,12 +82,12 @@ function openCard(state: SealState, incident: SealIncident, options: SealCardOpt
   const { replicas, fault } = state;
   const { number, severity, suppressed, changes, due, resync } = incident;
   const isDown = severity === 'emergency';
+  const advice = instructions(replicas, isDown ? options.mention : [], { ...options, fault });
+  const { lines, details } = arrangeAdvice(state, incident, advice);
   return {
     ...headingOf(state, isDown),
     lines: [
-      describeConsequences(state, incident),
-      ...(replicas.length > 0 && replicas.every(needsUnsealKeys) ? [justRestoredLine] : []),
-      ...instructions(replicas, isDown ? options.mention : [], { ...options, fault }),
+      ...lines,
       ...(resync === undefined || isNothingToResync(resync) ? [] : [describeResyncProgress(resync)]),
     ],
     actions: [
@@ -96,12 +96,30 @@ function openCard(state: SealState, incident: SealIncident, options: SealCardOpt
       vaultStatusAction,
     ],
     details: [
+      ...details,
       ...lastCheckLines(fault),
       ...replicas.map((replica) => `${describeReplica(replica)}.`),
       ...(isDown ? dueLines(due) : []),
       `Incident ${number}.`,
       ...suppressedLine(changes, suppressed),
     ],
+  };
+}
+
+/** An unseal command comes first. In an outage it stands alone, because the title gives the impact. */
+function arrangeAdvice(
+  state: SealState,
+  incident: SealIncident,
+  advice: readonly Text[],
+): Record<'lines' | 'details', readonly Text[]> {
+  const { replicas, fault } = state;
+  const consequences = describeConsequences(state, incident);
+  if (fault !== undefined || !replicas.some(needsUnsealKeys))
+    return { lines: [consequences, ...advice], details: [] };
+  if (incident.severity === 'warning') return { lines: [...advice, consequences], details: [] };
+  return {
+    lines: advice,
+    details: [...(replicas.every(needsUnsealKeys) ? [justRestoredLine] : []), consequences],
   };
 }
 

@@ -27,8 +27,8 @@ describe('vault status', () => {
     ];
     expect(shownText(await harness.ask('vault status'))).toMatchInlineSnapshot(`
       "▲ vault-2 is sealed, but Vault is still serving secrets
-        2 key holders must each run this command to unseal vault-2:
         bao operator unseal -address=http://vault-2:8200
+        2 key holders must each run this command to unseal vault-2.
         Replica  State                 Raft
         vault-0  active                leader
         vault-1  standby               2 behind
@@ -84,7 +84,7 @@ describe('vault status', () => {
           { name: 'vault-1', role: 'voter', healthy: false, entriesBehind: 5_200, lastContactMs: 12_300 },
         ],
       },
-      'vault-1 is 5200 Raft entries behind the leader. Its last contact with the leader was 12.3 s ago.',
+      'vault-1 is unhealthy, and may be sealed, down or cut off. It is 5200 Raft entries behind the leader. Its last contact with the leader was 12.3 s ago.',
     ],
     [
       'a peer that lost its vote',
@@ -113,6 +113,31 @@ describe('vault status', () => {
     const card = await harness.ask('vault status');
     expect(card.state).toBe('warning');
     expect(shownText(card)).toContain(words);
+  });
+
+  test.each([
+    ['only Raft shows it', [], 'vault-1 is unhealthy, and may be sealed, down or cut off.'],
+    [
+      'it answers',
+      [{ name: 'vault-1', address: 'http://vault-1:8200', state: 'sealed' }],
+      'vault-1 is sealed',
+    ],
+  ] as const)('doesn’t call a sealed standby up to date or behind if %s', async (_, others, words) => {
+    const harness = openHarness();
+    harness.vault.seen = [...harness.vault.seen.slice(0, 1), ...others];
+    harness.vault.raftView = {
+      state: 'known',
+      mayLose: 0,
+      peers: [
+        { name: 'vault-0', role: 'leader', healthy: true, entriesBehind: 0 },
+        { name: 'vault-1', role: 'voter', healthy: false, entriesBehind: 0 },
+      ],
+    };
+    const card = await harness.ask('vault status');
+    expect(card.state).toBe('warning');
+    expect(shownText(card)).toContain(words);
+    expect(shownText(card)).not.toMatch(/behind|up to date/);
+    expect(shownText(card).includes('may be sealed')).toBe(others.length === 0);
   });
 
   test('mentions unknown peers without a warning', async () => {

@@ -248,6 +248,18 @@ describe('the incident message', () => {
     await expect(shown(state, at)).toMatchFileSnapshot(`goldens/${name}.txt`);
   });
 
+  test.each(['EEE', 'AES', 'AEU'])('starts with the unseal command for %s', (letters) => {
+    expect(shown(night([[0, letters]]), 0).split('\n')[1]).toMatch(/^ *kubectl exec .* operator unseal$/);
+  });
+
+  test('has the impact of a seal, and the note about restored volumes, only in its details', () => {
+    const state = night([[0, 'EEE']]);
+    const options = { mention: [robin], addresses: new Map(), stableMs };
+    const { lines, details } = sealCard(state, state.incidents[0], options);
+    expect(lines).toHaveLength(2);
+    expect(JSON.stringify(details)).toMatch(/just restored.*Running apps keep/);
+  });
+
   test('is not green if the incident ends before its resync does', () => {
     const state = updateSeals(inMidst, { at: start + 60 * minute, replicas: three('ASS') }, { stableMs });
     expect(shown(state, 60)).toContain('▲ Vault has recovered, but the resync didn’t finish');

@@ -116,6 +116,7 @@ export const slowUnitTests = [
   'setup/config/documents',
   'setup/config/old-names',
   'features/init/cluster-values',
+  'features/init/flux/parent-decryption',
   'features/init/incomplete',
   'features/init/init',
   'features/init/overwrites',

@@ -23,6 +23,7 @@ export async function finishSetup(options: InitOptions, written: Written) {
   return {
     namespace: chosen.site.namespace,
     hasExtendedWorker: chosen.installation !== undefined && worker.lists !== undefined,
+    lacksWorker: chosen.installation === undefined && worker.lists === undefined,
     adminSteps: await adminSteps(known?.worker, worker, secrets, call),
     locationSteps: locationSteps(worker),
     networkSteps: isClusterReachable(survey) ? await networkSteps(options, written) : [],

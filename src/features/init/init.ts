@@ -42,6 +42,7 @@ import {
   findClusterBlockers,
   isClusterReachable,
 } from './survey-report.ts';
+import { answersCreateSecret } from './tokens/storage.ts';
 import { findVaultCa, hasPrivateCa, vaultCaFile } from './vault/authority.ts';
 import { chooseNodeNames } from './vault/node-names.ts';
 import { asksAboutVaultOnce } from './vault/offer.ts';
@@ -59,7 +60,10 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   expectUsualQuestions(options);
   const survey = await surveyCluster(options);
   const vault = await findVault(options, survey);
-  const context = await readSiteContext(checkout, survey);
+  const context = {
+    ...(await readSiteContext(checkout, survey)),
+    ignoresParentDecryption: answersCreateSecret(prompt),
+  };
   const chosen = await chooseSite(prompt, context);
   const { site, installation } = chosen;
   prompt.expect({ chart: installation === undefined, image: installation === undefined });

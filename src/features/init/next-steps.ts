@@ -1,7 +1,7 @@
 /** Tells the user what is left to do after `init`. */
 
 import { plainText } from '../../core/cards/card.ts';
-import { count } from '../../core/text.ts';
+import { count, listInProse } from '../../core/text.ts';
 import { sanitise } from '../../interfaces/terminal/render-card.ts';
 import { checkApprovers } from '../../setup/config/doctor.ts';
 import type { Configuration } from '../../setup/config/schema/schema.ts';
@@ -36,6 +36,8 @@ export interface Outcome extends Pick<InitOptions, 'checkout' | 'packagedFiles' 
   readonly namespace: string;
   /** Whether this run has enabled the worker of an existing installation, or added to its lists. */
   readonly hasExtendedWorker: boolean;
+  /** Whether a new installation has no worker. */
+  readonly lacksWorker: boolean;
   /** The commands for the issuers' admin logins. */
   readonly adminSteps: readonly string[];
   readonly locationSteps: readonly string[];
@@ -91,6 +93,8 @@ function saveSteps({ checkout, packagedFiles }: Outcome, lines: readonly string[
 function summarise({
   checkout,
   plan,
+  configuration,
+  lacksWorker,
   createdSecret,
   vaultSetup,
   isRunning,
@@ -110,7 +114,17 @@ function summarise({
     (vaultSetup === 'snapshots-declined' || vaultSetup === 'snapshots-failed') &&
       '▲ Vault isn’t set up for snapshots. To see what is missing, run init vault.',
     ...describeRecorded(notSecret.recorded, notSecret.ticked),
+    configuration !== undefined && describeOff(configuration, lacksWorker),
   ].filter((each) => each !== false);
+}
+
+function describeOff({ git, alerts }: Configuration, lacksWorker: boolean): string | false {
+  const off = [
+    git === undefined && 'pull requests',
+    alerts === undefined && 'alerts',
+    lacksWorker && 'the worker',
+  ].filter((each) => each !== false);
+  return off.length > 0 && `▲ Off: ${listInProse(off)}. To change that, run init again.`;
 }
 
 function briefSteps(outcome: Outcome): readonly string[] {

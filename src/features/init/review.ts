@@ -23,10 +23,11 @@ export interface ReviewOptions extends WorkerOffer {
 export interface Review {
   readonly worker: WorkerChoice;
   readonly notSecret: readonly KeyFinding[];
-  readonly wantsPullRequests: boolean;
+  /** Absent if the list didn't offer them. */
+  readonly wantsPullRequests?: boolean;
 }
 
-export const noReview: Review = { worker: noWorkerChoice, notSecret: [], wantsPullRequests: false };
+export const noReview: Review = { worker: noWorkerChoice, notSecret: [] };
 
 const pullRequestsRow: Row = {
   heading: 'Optional. Adding and removing secrets needs Git credentials. Rotating doesn’t.',
@@ -43,7 +44,9 @@ export async function reviewFindings(options: ReviewOptions): Promise<Review> {
   const plain =
     isShown && locations ? await findUnrecorded({ prompt, locations, call }, proposed.findings) : [];
   const settings = plain.map(notSecretRow);
-  const rows = [...entries, ...settings, ...optional];
+  const found = [...entries, ...settings];
+  // A list with that row alone reads like a question, but takes "y" for "continue".
+  const rows = found.length === 0 ? [] : [...found, ...optional];
   const { ticked, edited } =
     isShown && rows.length > 0 ? await askChecklist(prompt, rows) : startChecklist(rows);
   const proposalsIn = (chosen: ReadonlySet<Row>) =>
@@ -51,7 +54,7 @@ export async function reviewFindings(options: ReviewOptions): Promise<Review> {
   return {
     worker: await addEntries(options, proposed, { ticked: proposalsIn(ticked), edited: proposalsIn(edited) }),
     notSecret: settings.filter((row) => ticked.has(row)).map(({ finding }) => finding),
-    wantsPullRequests: ticked.has(pullRequestsRow),
+    ...(rows.includes(pullRequestsRow) && { wantsPullRequests: ticked.has(pullRequestsRow) }),
   };
 }
 

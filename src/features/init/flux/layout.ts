@@ -28,7 +28,7 @@ export interface AppLayout {
   readonly covering?: DeployUnit;
   /**
    * How Flux will decrypt a new app's files. 'inherited' means that decryption is already set up for every app. A map is
-   * the `spec.decryption` to copy from another app's Kustomization. Absent if Flux can't decrypt them.
+   * the `spec.decryption` to copy from another app's Kustomization, or the parent. Absent if Flux can't decrypt them.
    */
   readonly decryption?: 'inherited' | PlainMap;
 }

@@ -1,13 +1,14 @@
 /** Finds the places from which Flux would install the bot. */
 
 import { basename, dirname, join } from 'node:path/posix';
+import { isDeepStrictEqual } from 'node:util';
 import { mostCommon } from '../../../core/majority.ts';
 import type { Namespace } from '../../../core/names/names.ts';
 import { type DeployUnit, deployerOf } from '../../../core/ports/deployer.ts';
 import { cleanPath } from '../../../repository/built-paths.ts';
 import { inferFormatting, writeManifest } from '../../../repository/formatting.ts';
 import { kustomizationNames, localEntries } from '../../../repository/kustomization.ts';
-import { valueAt } from '../../../repository/yaml.ts';
+import { isRecord, type PlainMap, valueAt } from '../../../repository/yaml.ts';
 import { isSharedNamespace, releaseName } from '../../../setup/release.ts';
 import type { Release } from '../chart-source.ts';
 import {
@@ -63,10 +64,40 @@ export function findFluxSites(context: SiteContext, namespace: Namespace): reado
   return [
     ...(perApp === undefined || host === undefined
       ? []
-      : [{ ...layoutSite(search, perApp), rank: rankOf(search, host, perApp.root, ranks.namespaceAndApp) }]),
+      : [
+          {
+            ...layoutSite(search, withParentDecryption(search, perApp, host.unit)),
+            rank: rankOf(search, host, perApp.root, ranks.namespaceAndApp),
+          },
+        ]),
     ...hosts.flatMap((parent) => ownUnitSites(search, parent)),
     ...hosts.map((each) => directSite(search, each)),
   ];
+}
+
+function declarationsOf({ declarations }: Search, unit: DeployUnit): readonly BuiltObject[] {
+  return declarations.filter((each) => each.name === unit.id.name && declaredPath(each) === unit.path);
+}
+
+/** Only a Flux Kustomization in the parent's namespace can use this, because `secretRef` has no namespace. */
+function parentDecryption(search: Search, parent: DeployUnit): PlainMap | undefined {
+  if (search.ignoresParentDecryption === true || parent.decrypts !== true) return undefined;
+  const all = declarationsOf(search, parent).map(({ plain }) => valueAt(plain, 'spec', 'decryption'));
+  const [first] = all;
+  // Another cluster may declare the same Kustomization with another key.
+  return isRecord(first) && all.every((each) => isDeepStrictEqual(each, first)) ? first : undefined;
+}
+
+function withParentDecryption(search: Search, layout: AppLayout, parent: DeployUnit): AppLayout {
+  const { namespace } = parent.id;
+  const apps = search.applied.filter((each) => each !== parent && isUnder(each.path, layout.root));
+  // Apps in the directory of that namespace don't show where the Kustomization of another namespace would be.
+  const isBesideParent =
+    apps.every(({ id }) => id.namespace === namespace) &&
+    apps.some(({ path }) => !isUnder(path, join(layout.root, namespace)));
+  return isBesideParent
+    ? { ...layout, decryption: layout.decryption ?? parentDecryption(search, parent) }
+    : layout;
 }
 
 /**
@@ -84,15 +115,13 @@ export function guessFluxSite(context: SiteContext, namespace: Namespace): Site 
  * Whether a Flux Kustomization deploys to another cluster (`kubeConfig`), or with a tenant's permissions
  * (`serviceAccountName`). Such a Kustomization can't install the bot in this cluster.
  */
-function isRestricted({ declarations }: Search, { unit }: ClassifiedUnit): boolean {
-  return declarations.some(
+function isRestricted(search: Search, { unit }: ClassifiedUnit): boolean {
+  return declarationsOf(search, unit).some(
     (each) =>
-      each.name === unit.id.name &&
-      declaredPath(each) === unit.path &&
-      (valueAt(each.plain, 'spec', 'kubeConfig') !== undefined ||
-        ![undefined, 'kustomize-controller'].includes(
-          valueAt(each.plain, 'spec', 'serviceAccountName') as string,
-        )),
+      valueAt(each.plain, 'spec', 'kubeConfig') !== undefined ||
+      ![undefined, 'kustomize-controller'].includes(
+        valueAt(each.plain, 'spec', 'serviceAccountName') as string,
+      ),
   );
 }
 
@@ -222,15 +251,17 @@ function ownUnitSites(search: Search, parent: ClassifiedUnit): readonly Site[] {
     const model = siblings.reduce((best, each) => (best.app.unit.decrypts === true ? best : each));
     const layout = sharedLayout(search.manifests, parent.unit);
     const path = declarationPath(search, parent, siblings);
+    const hasModel = model.app.unit.decrypts === true;
+    const decryption = hasModel ? undefined : parentDecryption(search, parent.unit);
     return {
-      ...siteAt(search, folder, model.app.unit.decrypts === true),
+      ...siteAt(search, folder, hasModel || decryption !== undefined),
       unit: parent.unit,
       rank: siblings.length > 1 ? rankOf(search, parent, folder, ranks.withApps) : ranks.doubtful,
       apps: siblings.length,
       appDirectory: pattern,
       plan(release) {
         const options = planOptions(search, { layout, folder }, release);
-        const own = ownUnit(search, model, { path, folder });
+        const own = ownUnit(search, model, { path, folder, decryption });
         return planAt(folder, [
           ...planFolder(options, !options.hasNamespace),
           own,
@@ -264,7 +295,11 @@ function declarationPath(
 function ownUnit(
   { checkout }: Search,
   { declaration }: Child,
-  { path, folder }: { readonly path: string; readonly folder: string },
+  {
+    path,
+    folder,
+    decryption,
+  }: { readonly path: string; readonly folder: string; readonly decryption: PlainMap | undefined },
 ): PlannedChange {
   const copied = (key: string): unknown => valueAt(declaration.plain, 'spec', key);
   const manifest = {
@@ -277,7 +312,7 @@ function ownUnit(
       prune: true,
       sourceRef: copied('sourceRef'),
       serviceAccountName: copied('serviceAccountName'),
-      decryption: copied('decryption'),
+      decryption: decryption ?? copied('decryption'),
     },
   };
   const style = inferFormatting([

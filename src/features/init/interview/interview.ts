@@ -66,7 +66,7 @@ export async function askUser(options: InterviewOptions): Promise<UserAnswers> {
   return { alerts, ...(await reviewAndAskForGit(options, people, slack.values)) };
 }
 
-/** A new installation offers pull requests in the review list. A later run asks. */
+/** A new installation offers pull requests in the review list, if there is one. Otherwise, it asks. */
 async function reviewAndAskForGit(
   options: InterviewOptions,
   people: readonly Person[],
@@ -77,8 +77,7 @@ async function reviewAndAskForGit(
   const isImplied = impliesPullRequests(options);
   const isListed = options.installation === undefined && skipsOptional(prompt, 'pullRequests');
   const review = await options.review(isPossible && !isImplied && isListed);
-  const isWanted =
-    isPossible && (isImplied || (isListed ? review.wantsPullRequests : await askPullRequests(prompt)));
+  const isWanted = isPossible && (isImplied || (review.wantsPullRequests ?? (await askPullRequests(prompt))));
   const proposals = isWanted ? await askProposals(options, people) : withoutProposals(people);
   return { review, ...withTokens(proposals, slack) };
 }

@@ -47,6 +47,8 @@ export interface SiteContext {
   readonly source: GitBranch | undefined;
   /** The Flux Kustomizations and Argo CD Applications in this cluster that deploy from the repository. */
   readonly units: readonly ClassifiedUnit[];
+  /** Set if the bot's Flux Kustomization may only decrypt as the other apps' do, and not as its parent does. */
+  readonly ignoresParentDecryption?: boolean;
 }
 
 export interface SitePlan {

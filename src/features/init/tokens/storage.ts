@@ -60,6 +60,11 @@ export function tokensSecretOf({ namespace }: Site): PlainObjectName {
   return { namespace, name: tokensSecretName };
 }
 
+/** Whether a script may answer the question about creating the Secret. If that were skipped, a pipe's later replies would shift. */
+export function answersCreateSecret(prompt: Prompt): boolean {
+  return prompt.hasAnswer('createSecret') || (prompt.isInteractive && !prompt.hasPerson);
+}
+
 export async function chooseStorage(options: StorageOptions, chosen: ChosenSite): Promise<TokensStorage> {
   const { prompt, checkout, secrets, isRunning, call } = options;
   const inGit = findInRepository(options, chosen);

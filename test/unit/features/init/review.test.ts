@@ -87,6 +87,19 @@ test('pull requests can be set up from the list', async () => {
   expect(await release()).toContain(`repository: ${world.gitHost.repository}`);
 });
 
+test.each([
+  ['y', '▲ Off: alerts and the worker.'],
+  ['', '▲ Off: pull requests, alerts and the worker.'],
+])('without other rows, pull requests are a question, which takes “%s”', async (reply, off) => {
+  const { world, laptop, env } = await open();
+  const { asked, text } = await laptop.init(
+    { ...replies, 'pull requests now': reply, 'Access token': world.gitHost.botToken },
+    { env: { ...env, VAULT_TOKEN: undefined }, isTerminal: true },
+  );
+  expect(asked).not.toContain('Review the list');
+  expect(text).toContain(off);
+});
+
 describe('keys that aren’t secret', () => {
   async function openMail() {
     const opened = await open();

@@ -150,6 +150,49 @@ describe('if several clusters share a repository', () => {
   });
 });
 
+describe.each([
+  ['in each app’s directory', (name: string) => `apps/media/${name}/ks.yaml`, 'apps'],
+  ['in one directory', (name: string) => `units/${name}.yaml`, 'units'],
+])('if only the parent decrypts, and the apps’ Kustomizations are %s', (_, fileOf, root) => {
+  const decryption = { provider: 'sops', secretRef: { name: 'age' } };
+  const apps = ['jellyfin', 'sonarr'];
+
+  async function planBelow(at: string) {
+    const files = {
+      'clusters/home/apps.yaml': `${fluxKustomization('apps', root, '').replace(/  targetNamespace.*\n/, '')}  decryption: ${JSON.stringify(decryption)}\n`,
+      [`${root}/kustomization.yaml`]: list(apps.map((name) => fileOf(name).slice(root.length + 1))),
+      ...Object.fromEntries(
+        apps.flatMap((name) => [
+          [
+            fileOf(name),
+            fluxKustomization(name, `apps/media/${name}/app`, 'media').replace('flux-system', at),
+          ],
+          [`apps/media/${name}/app/release.yaml`, release(name)],
+        ]),
+      ),
+    };
+    const flux = fluxOf([`apps=${root}`, ...apps.map((name) => `${name}=apps/media/${name}/app`)], false);
+    const [parent, ...children] = flux.kustomizations;
+    parent.decryption = decryption;
+    for (const child of children) child.namespace = at;
+    return plan(files, flux);
+  }
+
+  test('the bot’s copies its decryption', async () => {
+    const { site, changes } = await planBelow('flux-system');
+    const own = changes.find(({ text }) => text.includes('kustomize.toolkit.fluxcd.io/'));
+    expect(parse(own.text).spec.decryption).toEqual(decryption);
+    expect(site.sopsFolder).toBe(site.path);
+  });
+
+  test('but not from another namespace, which lacks the key', async () => {
+    const { site, changes } = await planBelow('media');
+    expect(changes.filter(({ text }) => text.includes('decryption'))).toEqual([]);
+    // Without a Kustomization of its own, the parent decrypts the bot's files.
+    expect(site.sopsFolder).toBe(root === 'apps' ? undefined : site.path);
+  });
+});
+
 describe('if each cluster refers to a shared base', () => {
   const base = {
     'apps/base/media/kustomization.yaml': list(['namespace.yaml', 'jellyfin.yaml'], 'namespace: media\n'),

@@ -44,7 +44,8 @@ export async function proposeSecret(routed: CommandContext, args: NewArguments):
     ...sourceOptions
   } = args;
   const target = targetOfChange(routed, args);
-  const mayEnter = await mayEnterValues(routed, target, keys);
+  const secret = secretToExtend(routed, { target, category });
+  const mayEnter = await mayEnterValues(routed, target, keys, secret);
   const { sources, warnings } = chooseSources(routed, keys, sourceOptions, {
     target,
     category,
@@ -63,7 +64,6 @@ export async function proposeSecret(routed: CommandContext, args: NewArguments):
     database,
     reason,
   };
-  const secret = secretToExtend(routed, request);
   const context = secret === undefined ? inMountOfStore(routed, args) : routed;
   const notes = unusedMountLines(args);
   try {
@@ -85,15 +85,23 @@ export async function proposeSecret(routed: CommandContext, args: NewArguments):
   }
 }
 
+/** Then there is no pull request, after whose merge the bot would ask for a value. */
+function extractsAlready(secret: SyncedSecret | undefined, keys: NewArguments['properties']): boolean {
+  if (secret?.reads.some(({ how }) => how === 'extract') !== true) return false;
+  return secret.templateKeys === undefined || keys.every((key) => secret.templateInputs?.includes(key));
+}
+
 /** For keys that a reviewer added, this command is the requester's choice to generate them instead. */
 async function mayEnterValues(
   context: CommandContext,
   target: string,
   keys: NewArguments['properties'],
+  secret: SyncedSecret | undefined,
 ): Promise<boolean> {
   const { actor, permissions, view } = context;
   return (
     actor.surface === 'slack' &&
+    !extractsAlready(secret, keys) &&
     permissions.allows(actor, 'set', { namespace: parseTarget(target, view).namespace }) &&
     (await findProposalAdding(context, target, keys)) === undefined
   );

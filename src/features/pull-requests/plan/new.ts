@@ -3,12 +3,14 @@
 import { randomBytes } from 'node:crypto';
 import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts';
 import { readMetadataIfAny } from '../../../changes/holders/read-path.ts';
-import { storedCommand } from '../../../core/cards/message.ts';
+import { commandExample, storedCommand } from '../../../core/cards/message.ts';
 import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
+import { formatFullName, isInFocus, locate } from '../../../core/names/locate.ts';
 import { formatObjectName, type PlainObjectName, VaultPath } from '../../../core/names/names.ts';
 import type { SecretValues } from '../../../core/ports/vault.ts';
 import { SecretValue } from '../../../core/secret-value.ts';
 import type { Operations } from '../../../engine/operation.ts';
+import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import {
   createValues,
   describeValueSources,
@@ -170,9 +172,31 @@ async function checkPath(
 ): Promise<(state: ProposeState) => ProposeState> {
   if (request !== undefined) {
     if (await isRepeatedRequest(context, request)) return withExistingValues;
-    await assertPathIsFree(context, request.path);
+    await assertPathIsFree(context, request.path, sharingAdvice(context, request));
   }
   return (state) => state;
+}
+
+/** Many owners keep one path for each app. Only a secret in the requester's namespace is named. */
+function sharingAdvice(
+  { cluster, secretSync, view }: PlanningContext,
+  { target, path }: RequestedValues,
+): string {
+  const readers = cluster.health().ready ? secretSync.readersOf(path) : [];
+  const reader = readers.find(
+    (each) =>
+      isInFocus(view, each) &&
+      locate(view, each).namespace === target.namespace &&
+      pathsOf(each).includes(path),
+  );
+  const add =
+    reader &&
+    commandExample('secret new', {
+      target: formatFullName(view, { ...target, name: reader.name }),
+      properties: ['KEY'],
+      path,
+    });
+  return `${add ? `To add keys to that path, run ${add}. ` : ''}For a new ExternalSecret, choose a free path with \`--path\`. To share this one, open the pull request with a free path, and change the path there. That keeps the existing values, and requires a grant whose \`paths\` let you rotate them.`;
 }
 
 /** Throws manifest-exists if the path exists in Vault, even if it was deleted. */
@@ -186,6 +210,7 @@ export async function assertPathIsFree(
     readonly operations: Pick<Operations, 'permitDeletion'>;
   },
   path: VaultPath,
+  advice = 'Choose another name, or update the existing secret.',
 ): Promise<void> {
   const where = `${vault.mount}/${path}`;
   const metadata = await readMetadataIfAny(vault, path, call);
@@ -201,7 +226,7 @@ export async function assertPathIsFree(
     activity: 'planning a new secret',
     problem: `${where} already exists in Vault (version ${currentVersion}${isLive ? '' : ', deleted'})`,
     next: isLive
-      ? `Choose another name, or update the existing secret.${view.focus === undefined ? '' : otherClusterAdvice}`
+      ? `${advice}${view.focus === undefined ? '' : otherClusterAdvice}`
       : `Chatelaine can’t overwrite a deleted secret. Restore it, or ${destroy}`,
   });
 }

@@ -40,6 +40,18 @@ export function listKeys(names: readonly string[]): string {
   return names.map(quoteIfWord).join(', ');
 }
 
+const maxListedKeys = 10;
+
+/** Shortens a list that is stored. It keeps one key more than `listSomeKeys` shows, as the sign that there are more. */
+export function keepSomeKeys(names: readonly string[]): string[] {
+  return names.slice(0, maxListedKeys + 1);
+}
+
+/** Lists up to ten keys, followed by `and more` if there are others. */
+export function listSomeKeys(names: readonly string[]): string {
+  return `${listKeys(names.slice(0, maxListedKeys))}${names.length > maxListedKeys ? ' and more' : ''}`;
+}
+
 /**
  * Removes leading and trailing slashes in linear time. The pattern `/\/+$/` would restart at each slash of a long
  * run.

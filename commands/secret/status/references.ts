@@ -13,7 +13,7 @@ import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import { formatObjectName, QualifiedNamespace } from '../../../src/core/names/names.ts';
 import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import type { MissingKeyCause } from '../../../src/core/reasons/references.ts';
-import { listKeys } from '../../../src/core/text.ts';
+import { listSomeKeys } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { workSourceOf } from '../../../src/workflows/todo/open-work.ts';
 import { readItems } from '../../../src/workflows/todo/read.ts';
@@ -78,9 +78,9 @@ export function withUnmet(unmet: Inventory, others: Inventory): Inventory {
 export function unmetTitle(name: string, [first]: Inventory): string | undefined {
   if (first === undefined) return undefined;
   if (first.reason?.code === 'key-not-delivered' && first.reason.unused !== undefined)
-    return `${name}: ${first.name} may be missing ${listKeys(first.reason.unused)}`;
+    return `${name}: ${first.name} may be missing ${listSomeKeys(first.reason.unused)}`;
   const keys = lackedKeys(first.reason);
-  if (keys.length > 0) return `${name}: ${first.name} doesn’t get ${listKeys(keys)}`;
+  if (keys.length > 0) return `${name}: ${first.name} doesn’t get ${listSomeKeys(keys)}`;
   return first.reason?.code === 'template-ignores-values'
     ? `${name}: no value from Vault reaches its Secret`
     : `${name}: ${first.name} is waiting for a Secret`;

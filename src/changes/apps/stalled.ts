@@ -4,6 +4,7 @@ import { formatObjectName } from '../../core/names/names.ts';
 import type { Pod } from '../../core/ports/pods.ts';
 import type { KeysAt, SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { RequiredSecret } from '../../core/ports/workloads.ts';
+import { keepSomeKeys } from '../../core/text.ts';
 import { formatWorkload } from '../delivery/state.ts';
 import {
   awaitedSecrets,
@@ -137,5 +138,5 @@ function mountedKeys(pods: readonly Pod[], secret: string): string[] {
     .flatMap(({ containers }) => containers.flatMap(({ references }) => references))
     .filter((each) => each.secret === secret && each.readAt !== 'container-start')
     .flatMap((each) => each.keys ?? []);
-  return [...new Set(keys)].slice(0, 10);
+  return keepSomeKeys([...new Set(keys)]);
 }

@@ -6,6 +6,7 @@ import { formatObjectName, type KeyName, type ObjectName, type VaultPath } from 
 import type { KeysAt, SecretSync, VaultWrite } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
+import { keepSomeKeys } from '../../core/text.ts';
 import { maySupply } from '../../engine/permissions/visible-secrets.ts';
 import { type OtherHolder, unverifiableHolder, unverifiableWorkload } from '../delivery/state.ts';
 import { findMissingReferences, type MissingReference, type ReferencePorts } from './compare.ts';
@@ -32,10 +33,10 @@ export function missingKeyReason({
     code: 'key-not-delivered',
     secret: reader.targetSecret,
     target,
-    keys: keys.slice(0, 10),
+    keys: keepSomeKeys(keys),
     cause,
     ...(isSubPath && { isSubPath }),
-    ...(unused && { unused: unused.slice(0, 10) }),
+    ...(unused && { unused: keepSomeKeys(unused) }),
   };
 }
 

@@ -1,7 +1,7 @@
 /** Why a workload doesn't get a value that it asks for. `target` is the ExternalSecret. */
 
 import { z } from 'zod';
-import { listKeys, plural } from '../text.ts';
+import { listSomeKeys, plural } from '../text.ts';
 import { withParameters } from './table.ts';
 
 const text = z.string();
@@ -51,10 +51,10 @@ export const referenceReasons = {
       if (unused !== undefined) {
         const it = plural(unused.length, 'it', 'them');
         return {
-          it: `may be missing ${listKeys(unused)}: ${target} reads ${it} from Vault, but its template doesn’t use ${it}, and has an empty value in ${listKeys(keys)}. If a Helm chart renders the template, escape its braces. If the empty value is intended, remove ${listKeys(unused)} from the ExternalSecret`,
+          it: `may be missing ${listSomeKeys(unused)}: ${target} reads ${it} from Vault, but its template doesn’t use ${it}, and has an empty value in ${listSomeKeys(keys)}. If a Helm chart renders the template, escape its braces. If the empty value is intended, remove ${listSomeKeys(unused)} from the ExternalSecret`,
         };
       }
-      const what = `${listKeys(keys)} from Secret ${secret}`;
+      const what = `${listSomeKeys(keys)} from Secret ${secret}`;
       const need = why === 'emptied' ? `takes ${what}, but` : `needs ${what} to start a pod, but`;
       const mount = `mounts ${what} by subPath. A new pod gets an empty directory instead, because`;
       return { it: `${isSubPath ? mount : need} ${causes[why](target, plural(keys.length, 'it', 'them'))}` };
@@ -64,19 +64,19 @@ export const referenceReasons = {
   'secret-awaited': withParameters(
     { secret: text, key: text.optional(), target: text.optional() },
     ({ secret, key, target }) => ({
-      it: `is waiting for ${key === undefined ? `Secret ${secret}, which doesn’t exist` : `${listKeys([key])}, which Secret ${secret} lacks`}. ${target === undefined ? `No ExternalSecret makes that Secret. Add the ${key === undefined ? 'Secret' : 'key'}, or correct the workload in Git` : `Check why the ExternalSecret ${target} hasn’t created it`}`,
+      it: `is waiting for ${key === undefined ? `Secret ${secret}, which doesn’t exist` : `${listSomeKeys([key])}, which Secret ${secret} lacks`}. ${target === undefined ? `No ExternalSecret makes that Secret. Add the ${key === undefined ? 'Secret' : 'key'}, or correct the workload in Git` : `Check why the ExternalSecret ${target} hasn’t created it`}`,
     }),
   ),
   /** `kind` is the workload's. The pod may also have got the reference from an admission webhook. */
   'old-pod-stuck': withParameters(
     { secret: text, key: text.optional(), pod: text, kind: text },
     ({ secret, key, pod, kind }) => ({
-      it: `doesn’t require ${key === undefined ? '' : `${listKeys([key])} from `}Secret ${secret}, but its pod ${pod} is waiting for it. If that pod is from an earlier template, ${oldPodSteps[kind] ?? 'check why the rollout hasn’t replaced it'}`,
+      it: `doesn’t require ${key === undefined ? '' : `${listSomeKeys([key])} from `}Secret ${secret}, but its pod ${pod} is waiting for it. If that pod is from an earlier template, ${oldPodSteps[kind] ?? 'check why the rollout hasn’t replaced it'}`,
     }),
   ),
   /** A pod's status doesn't say which volume it waits for, if any. `keys` are those that the volume names. */
   'mount-pending': withParameters({ secret: text, keys: z.array(text) }, ({ secret, keys }) => ({
-    it: `hasn’t started, and may be waiting to mount ${keys.length > 0 ? `${listKeys(keys)} from ` : ''}Secret ${secret}. Chatelaine can’t tell whether ${plural(keys.length || 1, 'that exists', 'those exist')}, so check the pod’s events`,
+    it: `hasn’t started, and may be waiting to mount ${keys.length > 0 ? `${listSomeKeys(keys)} from ` : ''}Secret ${secret}. Chatelaine can’t tell whether ${plural(keys.length || 1, 'that exists', 'those exist')}, so check the pod’s events`,
   })),
   /** With `isGuess`, the Secret is mounted, so no container's status names it. */
   'secret-misnamed': withParameters(

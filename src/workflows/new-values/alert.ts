@@ -9,7 +9,7 @@ import { listKeys } from '../../core/text.ts';
 import type { View } from '../../engine/operation.ts';
 
 export const unknownOriginWarning =
-  'This app may not come from Git. Continue only if you trust it with these values.';
+  'Chatelaine can’t verify that this ExternalSecret matches Git. If you don’t recognise it, don’t provide its values.';
 
 export function comesFromGit(
   { deployer, secretSync }: Pick<View, 'deployer' | 'secretSync'>,

@@ -28,7 +28,7 @@ test('one message takes a new app from its manifest to a running pod', async () 
   const keys = { JWT_SECRET: '?', N8N_ENCRYPTION_KEY: '?' };
   for (const each of objectsOf({ name: 'notebook', keys })) world.kubernetes.put(each);
   const offer = await untilSays('media/notebook', 'needs 2 values at kv/media/notebook');
-  expect(textOf(offer)).toContain('may not come from Git');
+  expect(textOf(offer)).toContain('this ExternalSecret matches Git');
   const question = await pressAndSee(world, offer, 'Provide the values', { about: 'data from before?' });
   await press(world, question.entry, 'No, it is new');
   const result = await untilSays('media/notebook', '✅ Created JWT_SECRET and N8N_ENCRYPTION_KEY');

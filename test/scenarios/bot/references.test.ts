@@ -65,7 +65,7 @@ test('a workload’s new key gets an alert, and then its first value', async () 
   putWorkload('shop', ['SESSION_SECRET', 'JWT_SECRET']);
   const alert = await alertAbout('Deployment media/shop can’t start a pod without JWT_SECRET');
   expect(textOf(alert)).toContain('If stored data depends on the old value');
-  expect(textOf(alert)).toContain('may not come from Git');
+  expect(textOf(alert)).toContain('this ExternalSecret matches Git');
   const result = await pressAndSee(world, alert, 'Provide the values', { about: 'Created' });
   expect(result.state).toBe('success');
   await alertAbout('Deployment media/shop is no longer waiting');

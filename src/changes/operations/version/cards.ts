@@ -283,9 +283,9 @@ function unread(state: VersionState, wording: VersionWording): DeliveryWording['
     holders: [{ type: 'other', name: `${state.mount}/${state.path}`, state: 'unverifiable' }],
     conclusion: {
       state: 'warning',
-      title: `Saved ${describeSubject(state)}, but no ExternalSecret reads it yet`,
+      title: `Saved ${describeSubject(state)} before any ExternalSecret read it`,
       lines: [
-        `${inVault(state)}. If a pull request adds this key, its message will show when the value has reached the cluster.`,
+        `${inVault(state)}. If a pull request adds this key, you needn’t do anything: its message has the final result, and this one won’t be updated.`,
         ...unsavedMetadataLines(state),
         ...(wording.lines ?? []),
       ],

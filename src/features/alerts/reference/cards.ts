@@ -5,14 +5,14 @@ import { lackedKeys } from '../../../changes/references/stuck.ts';
 import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, Text } from '../../../core/cards/card.ts';
-import { listKeys } from '../../../core/text.ts';
+import { listSomeKeys } from '../../../core/text.ts';
 import { alertOffer } from '../../../workflows/new-values/alert.ts';
 import type { ReferenceIncident } from './incidents.ts';
 
 export function referenceCard(incident: ReferenceIncident): Card {
   const { secret, workload, reason, since, calmSince } = incident;
   const keys = lackedKeys(reason);
-  const lacking = keys.length > 0 ? listKeys(keys) : `Secret ${secret}`;
+  const lacking = keys.length > 0 ? listSomeKeys(keys) : `Secret ${secret}`;
   if (calmSince !== undefined)
     return { state: 'info', title: `${workload} is no longer waiting for ${lacking}` };
   const isGuess = reason?.code === 'secret-misnamed' && reason.isGuess;

@@ -269,10 +269,10 @@ describe('an alert’s button', () => {
     const { press, harness, stored } = openNewApp(['#INTERNAL_TOKEN'], { pods: { images } });
     harness.flux.reviewedSources = () => [];
     const offer = await press(alertOffer(app, ['INTERNAL_TOKEN'], true), 'Provide the values');
-    expect(wordsOf(offer)).toContain('may not come from Git');
+    expect(wordsOf(offer)).toContain('this ExternalSecret matches Git');
     expectUntouched(harness);
     const alert = alertOffer(app, ['INTERNAL_TOKEN'], false);
-    expect(alert.warnings).toEqual([expect.stringContaining('may not come from Git')]);
+    expect(alert.warnings).toEqual([expect.stringContaining('this ExternalSecret matches Git')]);
     await press(alert, 'Provide the values');
     expect(stored()).toHaveProperty('INTERNAL_TOKEN');
   });

@@ -164,7 +164,7 @@ describe('a user-supplied value for an existing secret', () => {
       .poll(() => harness.messages[1]?.at(-1))
       .toMatchObject({
         state: 'warning',
-        title: 'Saved “smtp” in media/jellyfin, but no ExternalSecret reads it yet',
+        title: 'Saved “smtp” in media/jellyfin before any ExternalSecret read it',
       });
     applied(harness, 'smtp');
     await harness.follow(() => cardOf(harness).state === 'success');

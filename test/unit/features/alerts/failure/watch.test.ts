@@ -60,7 +60,9 @@ test.each([
   world.startReplica('first');
   world.cluster.failed = [failing(name, { lacksValue: true })];
   await saying('Vault has no value');
-  expect(JSON.stringify(world.messages[0]?.cards.at(-1)).includes('may not come from Git')).toBe(isWarned);
+  expect(JSON.stringify(world.messages[0]?.cards.at(-1)).includes('this ExternalSecret matches Git')).toBe(
+    isWarned,
+  );
 });
 
 test('failures that a sealed Vault causes are reported only if they outlast the seal incident', async () => {

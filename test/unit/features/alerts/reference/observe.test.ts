@@ -75,7 +75,7 @@ test.each([
   const world = Object.assign(open(), { reviewed });
   const [incident] = await world.after(0, 1);
   const { lines } = referenceCard({ ...incident, reason: { ...incident.reason, cause: 'not-in-vault' } });
-  expect(JSON.stringify(lines).includes('may not come from Git')).toBe(isWarned);
+  expect(JSON.stringify(lines).includes('this ExternalSecret matches Git')).toBe(isWarned);
 });
 
 test('the incident ends once the workload has stayed ready', async () => {

@@ -77,6 +77,15 @@ export const errorCodes = [
 
 export type ErrorCode = (typeof errorCodes)[number];
 
+/** What a command's first argument is: one secret, a scope, the scope of a freeze, or an ExternalSecret in Git. */
+export type NameForm = 'secret' | 'scope' | 'freeze' | 'manifest';
+
+/** Typed words that a command didn't understand, and that the dispatcher may be able to resolve. */
+export interface UnknownNames {
+  readonly words: readonly string[];
+  readonly form: NameForm;
+}
+
 /** The information that a user needs about a failure. No field may ever contain a secret value. */
 export interface ErrorDetails {
   readonly code: ErrorCode;
@@ -103,6 +112,8 @@ export interface ErrorDetails {
   readonly candidates?: readonly string[];
   /** The Vault path that the user named instead of a secret. It still applies after a choice among `candidates`. */
   readonly namedPath?: string | undefined;
+  /** Only for an error before any change, because the command may be run again with another name. */
+  readonly unknownNames?: UnknownNames | undefined;
   /** The command argument that caused the error, if it isn't the target. A form shows the error next to that field. */
   readonly argument?: string;
   /** When the request may be retried, in milliseconds since 1970. */
@@ -139,6 +150,7 @@ export class ChatelaineError extends Error implements ErrorDetails {
   readonly status?: number;
   readonly candidates?: readonly string[];
   readonly namedPath?: string | undefined;
+  readonly unknownNames?: UnknownNames | undefined;
   readonly argument?: string;
   readonly retryAt?: number;
   readonly cluster?: string;
@@ -163,6 +175,7 @@ export class ChatelaineError extends Error implements ErrorDetails {
     if (fault.status !== undefined) this.status = fault.status;
     if (fault.candidates !== undefined)
       [this.candidates, this.namedPath] = [fault.candidates, fault.namedPath];
+    this.unknownNames = fault.unknownNames;
     if (fault.argument !== undefined) this.argument = fault.argument;
     if (fault.retryAt !== undefined) this.retryAt = fault.retryAt;
     if (fault.cluster !== undefined) this.cluster = fault.cluster;

@@ -117,6 +117,10 @@ const wording = {
   'former-paths-unchecked': () =>
     'Chatelaine couldn’t check every other path, so it can’t tell whether Vault already has this app’s values.',
 
+  // This names Vault paths, each with the full name that would cover it.
+  'wider-reading': (paths) =>
+    `This leaves out ${listInProse(paths)}, although the name that you typed can mean ${plural(paths.length, 'that', 'those')} too. To cover ${plural(paths.length, 'it', 'them')}, use the full name.`,
+
   // These name Secrets.
   'generated-over-running': runningValues,
   'running-values': runningValues,

@@ -70,6 +70,13 @@ export function mountViews(fleet: Fleet): readonly View[] {
   return fleet.mounts.map((mount) => fleet.viewOf(viewOfMount(mount)));
 }
 
+/** Leaves out the mounts whose clusters aren't loaded. If none is, it returns all, so that a lookup says why it fails. */
+export function loadedMountViews(fleet: Fleet): readonly View[] {
+  const views = mountViews(fleet);
+  const loaded = views.filter(({ cluster }) => cluster.health().ready);
+  return loaded.length > 0 ? loaded : views;
+}
+
 /**
  * Returns a test for whether the actor may see the objects in a namespace. A namespace without a cluster prefix is
  * taken to be in the cluster that `view` names, by default the bot's own. Never throws.

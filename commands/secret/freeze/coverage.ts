@@ -1,6 +1,6 @@
 /** Checks what the scope of a new freeze covers, so that a mistyped scope isn't reported as frozen. */
 
-import { errorBeforeChange, isKnownError } from '../../../src/core/errors.ts';
+import { amendError, errorBeforeChange, isKnownError, type UnknownNames } from '../../../src/core/errors.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { count, plural } from '../../../src/core/text.ts';
 import type { View } from '../../../src/engine/operation.ts';
@@ -17,6 +17,24 @@ import { freezableNames, touchedInClusters } from '../../../src/workflows/freeze
 import { touchedByProposal } from '../../../src/workflows/proposals/scope.ts';
 import { scanProposals } from '../../../src/workflows/proposals/stored-proposals.ts';
 import { viewOfRecord } from '../../../src/workflows/proposals/views.ts';
+
+export function unknownScope(typed: FreezeScope | undefined): UnknownNames | undefined {
+  return typed && { words: [typed], form: 'freeze' };
+}
+
+/** Throws not-permitted. A grant takes a short name for a namespace, so the full name may still be permitted. */
+export function requireForScope(
+  { permissions, actor }: CommandContext,
+  permission: 'freeze' | 'thaw',
+  scope: FreezeScope,
+  typed: FreezeScope | undefined,
+): void {
+  try {
+    permissions.requireForFreeze(actor, permission, scope);
+  } catch (error) {
+    throw isKnownError(error) ? amendError(error, { unknownNames: unknownScope(typed) }) : error;
+  }
+}
 
 /** Throws bad-argument if the scope names a cluster that isn't configured. */
 export function assertKnownCluster(scope: FreezeScope, { fleet }: CommandContext): void {

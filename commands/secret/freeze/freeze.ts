@@ -11,6 +11,7 @@ import { durationArgument } from '../../../src/interfaces/dispatcher/arguments/t
 import { type CommandContext, defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { waitForAnnouncement } from '../../../src/workflows/freeze/announce.ts';
 import { type Freeze, maxReasonLength } from '../../../src/workflows/freeze/state.ts';
+import { noteWiderReadings } from '../../../src/workflows/rotation/batch/selection.ts';
 import {
   alreadyFrozenCard,
   frozenCard,
@@ -20,7 +21,7 @@ import {
   uncheckedCard,
   unreadableCard,
 } from './cards.ts';
-import { assertKnownCluster, coveredBy } from './coverage.ts';
+import { assertKnownCluster, coveredBy, requireForScope, unknownScope } from './coverage.ts';
 
 const schema = z.object({
   scope: FreezeScope.optional().meta({
@@ -68,15 +69,17 @@ export const freeze = defineCommand({
   args: schema,
   positional: ['scope'],
   async handler(context, { scope: typedScope, cluster, reason, for: length }) {
-    const { permissions, actor, freezes, clock, call } = context;
+    const { actor, freezes, clock, call } = context;
     const scope = parseScope(typedScope, cluster);
-    permissions.requireForFreeze(actor, 'freeze', scope);
+    requireForScope(context, 'freeze', scope, typedScope);
     assertKnownCluster(scope, context);
     const { id, name, surface } = actor;
     const since = new Date(clock.now()).toISOString();
     const requested: Freeze = { scope, by: { id, name, surface }, since, reason, ...expiryOf(since, length) };
     const covered = scope === everything ? undefined : await coveredBy(scope, context);
-    if (covered === '') return { card: nothingCoveredCard(scope, context) };
+    if (covered === '')
+      return { card: nothingCoveredCard(scope, context), unknownNames: unknownScope(typedScope) };
+    noteWiderReadings(context, [scope]);
     const beforeSave = (): void =>
       context.reviewPlan([
         {

@@ -48,6 +48,7 @@ export async function closeLeaks(
       activity: `closing the leak in ${listInProse(scopes)}`,
       problem: nothing,
       next: 'The to-do list shows the open leaks.',
+      unknownNames: { words: scopes, form: 'scope' },
     });
   await assertNotFrozen(
     context,

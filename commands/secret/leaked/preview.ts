@@ -19,6 +19,7 @@ import {
   leakCoverage,
   markVaultOnlyActions,
   openLines,
+  widerScopeActions,
 } from '../../../src/workflows/rotation/batch/cards.ts';
 import type {
   BatchPlan,
@@ -93,6 +94,7 @@ export function leakPreviewCard(
     ],
     actions: [
       ...(canRecord ? [confirmAction(state, label, before)] : []),
+      ...widerScopeActions(plan, before),
       ...markVaultOnlyActions(plan, before),
     ],
   };

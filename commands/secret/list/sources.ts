@@ -9,6 +9,7 @@ import { viewOfMount } from '../../../src/core/ports/fleet.ts';
 import type { OtherExternalSecret, SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { uniqueBy } from '../../../src/core/unique-by.ts';
 import { everything, type FreezeScope } from '../../../src/engine/permissions/freeze-scope.ts';
+import { readingsOf } from '../../../src/engine/permissions/name-readings.ts';
 import { mountViews } from '../../../src/engine/views.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { clusterNamedBy } from '../../../src/interfaces/dispatcher/routing/route.ts';
@@ -45,7 +46,7 @@ export function listSources(context: CommandContext, filter: string | undefined)
   const contexts = mountsIn(context, scopes ?? [everything]);
   const loaded = contexts.filter(({ cluster }) => cluster.health().ready);
   const searched = loaded.length > 0 ? loaded : contexts;
-  const selectors = scopes?.map((scope) => selectorOf(searched, scope));
+  const selectors = scopes?.flatMap((scope) => selectorsOf(searched, scope));
   const includes = (object: ObjectName): boolean =>
     (selectors?.some(({ hasName }) => hasName(object)) ?? true) &&
     mountViews(context.fleet).some(({ permissions }) =>
@@ -80,6 +81,17 @@ interface Selector {
   readonly kind: 'pattern' | 'namespace' | 'search';
   readonly scope: FreezeScope;
   readonly hasName: (object: ObjectName) => boolean;
+}
+
+/** A word that selects no secret also stands for everything that it can mean as a name. */
+function selectorsOf(contexts: readonly CommandContext[], scope: FreezeScope): readonly Selector[] {
+  const own = selectorOf(contexts, scope);
+  const [first] = contexts;
+  const isName = own.kind !== 'namespace' && !scope.includes('*');
+  if (first === undefined || !isName || contexts.some((each) => selectIn(each, [own]).length > 0))
+    return [own];
+  const names = readingsOf(contexts, first.actor, scope, 'scope').map(({ name }) => name as FreezeScope);
+  return [own, ...names.map((name) => selectorOf(contexts, name))];
 }
 
 /** A single word is a namespace if the user can see secrets in it, and otherwise a part of a secret's name. */

@@ -30,6 +30,7 @@ import { stepsForFindQueries } from '../../../src/workflows/rotation/batch/manua
 import { mountsToSearch, shortestName } from '../../../src/workflows/rotation/batch/mounts.ts';
 import {
   emptyScopeError,
+  noteWiderReadings,
   selectSecrets,
   targetsByPath,
   targetsByRole,
@@ -107,6 +108,7 @@ export async function readWholeScope(
   const { contexts, unreachable } = mountsToSearch(request, scopes);
   const empty = scopes.find((scope) => contexts.every((each) => selectSecrets(each, scope).length === 0));
   if (empty !== undefined && unreachable.length === 0) throw emptyScopeError(empty);
+  noteWiderReadings(request, scopes);
   const mounts = await Promise.all(
     contexts.map(({ view }) => readMount(request.inView(view), scopes, options)),
   );

@@ -1,6 +1,7 @@
 /** Finds out what kind of object `secret remove` is about, if the user didn't say. */
 
 import {
+  amendError,
   type ChatelaineError,
   errorBeforeChange,
   fallBackOn,
@@ -27,7 +28,8 @@ export async function planRemovalByName(context: ProposalContext, request: Reque
     const file = await planIfInGit(context, request, 'bootstrap');
     if (certificate !== undefined && file !== undefined) throw bothExist(request.target);
     const found = certificate ?? file;
-    if (found === undefined) throw error;
+    if (found === undefined)
+      throw amendError(error, { unknownNames: { words: [request.target], form: 'manifest' } });
     return found;
   }
 }

@@ -5,6 +5,7 @@ import { commandExample } from '../../../src/core/cards/message.ts';
 import { everything, FreezeScope, parseScope } from '../../../src/engine/permissions/freeze-scope.ts';
 import { freezeCluster } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
+import { requireForScope, unknownScope } from '../freeze/coverage.ts';
 import { clearedCard, noFreezeCard, thawedCard, unreadableCard } from './cards.ts';
 
 const schema = z.object({
@@ -41,12 +42,13 @@ export const thaw = defineCommand({
   args: schema,
   positional: ['scope'],
   async handler(context, { scope: typedScope, cluster }) {
-    const { permissions, actor, freezes, call } = context;
+    const { actor, freezes, call } = context;
     const scope = parseScope(typedScope, cluster);
-    permissions.requireForFreeze(actor, 'thaw', scope);
+    requireForScope(context, 'thaw', scope, typedScope);
     const beforeSave = (): void => context.reviewPlan([{ action: 'thaw', name: scope }]);
     const answer = await freezes.thaw(scope, actor, { ...call, beforeSave }, scope === everything);
-    if (answer.outcome === 'none') return { card: noFreezeCard(context, scope, answer.others) };
+    if (answer.outcome === 'none')
+      return { card: noFreezeCard(context, scope, answer.others), unknownNames: unknownScope(typedScope) };
     if (answer.outcome === 'done')
       return { card: thawedCard(context, answer.thawed, await freezes.readRecent()), outcome: 'warning' };
     if (answer.outcome === 'cleared') return { card: clearedCard(answer.rejected), outcome: 'warning' };

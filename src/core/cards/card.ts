@@ -1,6 +1,6 @@
 /** Defines cards: the messages that the bot shows, in a form that both Slack and a terminal can render. */
 
-import type { ChatelaineError } from '../errors.ts';
+import type { ChatelaineError, UnknownNames } from '../errors.ts';
 import type { Actor } from '../names/names.ts';
 import type { PlannedOperation, PlanStep } from '../plan.ts';
 import type { CommandResult, ResultFacts } from '../result/schema.ts';
@@ -349,6 +349,8 @@ export interface CommandReply {
   >;
   /** The error behind the card, if the command was refused before it changed anything. */
   readonly refusal?: ChatelaineError;
+  /** Set if the card says that a name matched nothing. The command may then be run again with another name. */
+  readonly unknownNames?: UnknownNames | undefined;
   /** The last card of an operation. It was already shown where the operation was requested. */
   readonly operationCard?: Card;
   /** The operation that the card previews. The command dispatcher derives the `result` of JSON output from it. */

@@ -37,11 +37,11 @@ export function errorCard(error: ChatelaineError, requestId?: string, notDone?: 
     ...(setting === undefined ? [] : [`The rule is ${setting} in the configuration.`]),
     ...(guide === undefined ? [] : [guideLine(guide)]),
   ];
-  const title = code === 'not-permitted' ? undefined : notDone;
+  const title = code === 'not-permitted' && !isMiss(error) ? undefined : notDone;
   return {
     state: 'failure',
     title: title ?? capitalise(problem),
-    isQuiet: isUserError(error) || error.isRepeat === true,
+    isQuiet: isHarmless(error),
     lines: title === undefined ? [formatMarkup(state), adviceLine(error)] : errorLines(error),
     ...(error.snippet && { snippet: error.snippet }),
     requestId,
@@ -69,4 +69,13 @@ export function internalError(activity: string): ChatelaineError {
     next: 'Search the log for the request ID to see which step failed.',
     outcomeUnknown: true,
   });
+}
+
+/** A hidden secret has the code not-permitted, but must look like any name that wasn't found. */
+function isMiss({ unknownNames }: ChatelaineError): boolean {
+  return unknownNames?.form === 'secret';
+}
+
+function isHarmless(error: ChatelaineError): boolean {
+  return isUserError(error) || isMiss(error) || error.isRepeat === true;
 }

@@ -2,7 +2,7 @@
 
 import { say, suggest } from '../../core/cards/message.ts';
 import { closestMatch } from '../../core/closest-match.ts';
-import { ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
+import { adviceOf, amendError, ChatelaineError, errorBeforeChange, isKnownError } from '../../core/errors.ts';
 import {
   formatPlainName,
   type LocatedName,
@@ -20,7 +20,7 @@ import {
   type ObjectName,
   QualifiedNamespace,
   ResourceName,
-  type VaultPath,
+  VaultPath,
 } from '../../core/names/names.ts';
 import type { SecretRead, SecretSync, SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { credentialsPath, type DynamicRole, newUserPath, type StaticRole } from '../../core/ports/vault.ts';
@@ -52,7 +52,7 @@ export interface Secrets {
    *
    * If the ExternalSecret reads several paths, `keys` selects among them. If that is ambiguous, `paths` has all
    * candidates, unless `path` names one of them. Throws no-such-secret, ambiguous-secret (with candidates),
-   * not-permitted.
+   * not-permitted. The dispatcher resolves any other name that a user types (name-readings.ts).
    */
   find(target: string, permission: Permission, keys?: readonly KeyName[], path?: VaultPath): Secret;
   /** Like `find`, but checks the permission only for the namespace. The caller must check it for the path it uses. */
@@ -140,12 +140,14 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
 }
 
 interface TypedName extends LocatedName {
-  /** As the user typed it, for messages. */
+  /** The name with its cluster. */
   readonly target: string;
+  /** As the user typed it, which may be with a mount. */
+  readonly word: string;
 }
 
 function typedName(target: string): TypedName {
-  return { ...locateName(noFocus, target), target };
+  return { ...locateName(noFocus, target), target, word: target };
 }
 
 interface VisibleByActor {
@@ -242,7 +244,8 @@ function findByName(
   const namedPath = readers.flatMap(pathsOf).find((read) => lowerCase(read) === path);
   // If several ExternalSecrets read the path, prefer the one with the same name as the path.
   const found = readers.find((each) => formatPlainName(each) === path) ?? onlyOne(typed, readers, namedPath);
-  return found ?? findByName(options, typedName(qualifiedName({ cluster, name: path })), permission, visible);
+  const withoutMount = { ...typedName(qualifiedName({ cluster, name: path })), word: typed.word };
+  return found ?? findByName(options, withoutMount, permission, visible);
 }
 
 /** Returns the only match, or undefined if there is none. Throws ambiguous-secret if there are several. */
@@ -266,17 +269,25 @@ function onlyOne(
 
 function findByFullName(
   options: SecretsOptions,
-  { cluster, target }: TypedName,
+  { cluster, name, target, word }: TypedName,
   permission: Permission,
   visible: readonly SyncedSecret[],
 ): SyncedSecret {
   const { actor, secretSync, permissions } = options;
   const objectName = parseFullName(target);
-  // Check the permission first, so that the error doesn't reveal what is in the namespace.
-  permissions.require(actor, permission, { namespace: objectName.namespace });
+  if (objectName === undefined) throw invalidTarget(word);
   const makes = (each: SyncedSecret): boolean =>
     locate(noFocus, each).namespace === locate(noFocus, objectName).namespace &&
     each.targetSecret === objectName.name;
+  try {
+    // Check the permission first, so that the error doesn't reveal what is in the namespace.
+    permissions.require(actor, permission, { namespace: objectName.namespace });
+  } catch (error) {
+    const isVisible = visible.some((each) => formatPlainName(each) === name || makes(each));
+    if (isVisible || !isKnownError(error, 'not-permitted')) throw error;
+    const next = say`To see your secrets, run ${suggest('secret list')}. ${adviceOf(error)}`;
+    throw amendError(error, { ...miss(word), next });
+  }
   const named = secretSync.externalSecret(objectName);
   // For a name without a cluster, consider only the ExternalSecrets in which the actor has this permission or `read`.
   // Threat: the name reveals what exists in a cluster that the actor's grants don't cover.
@@ -290,14 +301,14 @@ function findByFullName(
   if (found !== undefined) return found;
   const owner = secretSync.secretOwners(objectName.namespace, objectName.name).find(mayKnow);
   if (owner !== undefined) throw notInMount(target, secretSync, owner);
-  throw noSuchSecret(target, similarNames(options, objectName));
+  throw noSuchSecret(word, similarNames(options, objectName));
 }
 
-function parseFullName(target: string): ObjectName {
+function parseFullName(target: string): ObjectName | undefined {
   const [first = '', second = '', ...more] = target.split('/');
   const namespace = QualifiedNamespace.safeParse(first);
   const name = ResourceName.safeParse(second);
-  if (!namespace.success || !name.success || more.length > 0) throw invalidTarget(target);
+  if (!namespace.success || !name.success || more.length > 0) return undefined;
   return { namespace: namespace.data, name: name.data };
 }
 
@@ -341,11 +352,21 @@ export function notInMount(target: string, secretSync: SecretSync, owner: Object
   });
 }
 
+/** The same for a secret that is hidden and one that doesn't exist. */
+function miss(word: string): Pick<ChatelaineError, 'problem' | 'unknownNames'> {
+  return {
+    problem: 'there is no secret with that name, or you don’t have access to it',
+    unknownNames: { words: [word], form: 'secret' },
+  };
+}
+
 function invalidTarget(target: string): ChatelaineError {
   return errorBeforeChange({
     code: 'bad-argument',
     activity: `looking for ${quote(target)}`,
-    problem: `${quote(target)} is not a valid name`,
+    ...miss(target),
+    // It may be the name of a Vault path.
+    ...(!VaultPath.safeParse(target).success && { problem: `${quote(target)} is not a valid name` }),
     next: 'Specify a secret as `media/jellyfin`, or as `jellyfin` if the name is unique.',
   });
 }
@@ -355,7 +376,7 @@ function noSuchSecret(target: string, similarNames: readonly string[]): Chatelai
   return new ChatelaineError({
     code: 'no-such-secret',
     activity: `looking for ${quote(target)}`,
-    problem: 'there is no secret with that name, or you don’t have access to it',
+    ...miss(target),
     state: 'Nothing was changed.',
     next:
       similarNames.length === 0
@@ -381,8 +402,8 @@ function closestMatches(typed: string, names: readonly string[]): readonly strin
 }
 
 function findByShortName(typed: TypedName, visible: readonly SyncedSecret[]): SyncedSecret {
-  const { name, target } = typed;
-  if (!ResourceName.safeParse(name).success) throw invalidTarget(target);
+  const { name, word } = typed;
+  if (!ResourceName.safeParse(name).success) throw invalidTarget(word);
   const named = visible.filter((each) => each.name === name);
   const found = onlyOne(
     typed,
@@ -395,7 +416,7 @@ function findByShortName(typed: TypedName, visible: readonly SyncedSecret[]): Sy
       visible.map((each) => each.name),
     );
     const spelled = visible.filter((each) => each.name === likely).map(formatObjectName);
-    throw noSuchSecret(target, like.length > 0 ? like.toSorted() : spelled.toSorted());
+    throw noSuchSecret(word, like.length > 0 ? like.toSorted() : spelled.toSorted());
   }
   return found;
 }

@@ -48,6 +48,7 @@ import { assertNotFrozen, startFreezeCheck } from './freeze-check.ts';
 import { helpCommand, typedCommand } from './help.ts';
 import { isDryRun, readCommandName, storedCommandName } from './plan/flags.ts';
 import { runReviewed, withDryRunButtons } from './plan/review.ts';
+import { withResolvedNames } from './resolve-names.ts';
 import { findEverywhere, secretsEverywhere } from './routing/fleet-secrets.ts';
 import { type BaseContext, contextFor } from './routing/request-views.ts';
 
@@ -212,12 +213,16 @@ const StoredCommand = z.object({
   deliveryId: z.string(),
 });
 
+/** It has no context if another bot pod has the request. */
+type Attempt = CommandReply & { readonly context?: CommandContext };
+
 const defaultTimeoutMs = 15 * 60_000;
 
 async function runCommand(
   options: DispatchOptions,
-  request: DispatchRequest & { readonly isCheckStarted?: boolean },
+  typed: DispatchRequest & { readonly isCheckStarted?: boolean },
 ): Promise<CommandReply> {
+  let request = typed;
   const { command, actor, replyTo, isCheckStarted } = request;
   const { commands: _, deadline: timeoutMs = defaultTimeoutMs, ...shared } = options;
   const { log, clock } = shared;
@@ -234,7 +239,6 @@ async function runCommand(
     assertHumanIfRequired(request);
     requirePermission(options, request);
     assertCanSign(options, command);
-    const args = argsOf(command, request);
     const call = { signal: deadline.signal, requestId, actor, onRead: request.onRead };
     const base = {
       ...shared,
@@ -254,18 +258,25 @@ async function runCommand(
         ended = final;
       },
     };
-    const context = await contextFor(base, command, args);
-    vault = context.targetVault;
-    await assertNotFrozen({ ...context, isCheckStarted }, command, args);
-    if (!(await claimIfNeeded(options, request))) return {};
-    noteTypedValues(requester, command, request.rawArgs, notes.add);
-    const answer = (await hasUnknownKey(requester, command, request.rawArgs, context))
-      ? { card: typedValueCard(requester, command, request.rawArgs), facts: typedValueFacts }
-      : withNotes(
-          await runReviewed(context, { ...request, notes: notes.list }, args),
-          notes.list(),
-          ended !== undefined,
-        );
+    let claim: Promise<boolean> | undefined;
+    const { context, ...answer } = await withResolvedNames<Attempt>(options, typed, async (rawArgs) => {
+      request = { ...typed, rawArgs };
+      const args = argsOf(command, request);
+      const routed = await contextFor(base, command, args);
+      vault = routed.targetVault;
+      await assertNotFrozen({ ...routed, isCheckStarted }, command, args);
+      if (!(await (claim ??= claimIfNeeded(options, request)))) return {};
+      noteTypedValues(requester, command, rawArgs, notes.add);
+      const reply: CommandReply = (await hasUnknownKey(requester, command, rawArgs, routed))
+        ? { card: typedValueCard(requester, command, rawArgs), facts: typedValueFacts }
+        : withNotes(
+            await runReviewed(routed, { ...request, notes: notes.list }, args),
+            notes.list(),
+            ended !== undefined,
+          );
+      return { ...reply, context: routed };
+    });
+    if (context === undefined) return {};
     reportAnswer(options, { ...fields, ms: elapsedMs(clock, started) }, answer);
     const all: Secrets['all'] = () => [
       ...new Set([...context.secrets.all(), ...secretsEverywhere(options, actor)]),

@@ -4,19 +4,20 @@ import { type BotCommand, botCommand } from '../../core/cards/bot-command.ts';
 import type { Action, Card } from '../../core/cards/card.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
 import { commandExample } from '../../core/cards/message.ts';
-import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
+import { type ChatelaineError, isTransient } from '../../core/errors.ts';
 import type { Actor } from '../../core/names/names.ts';
 import { quote } from '../../core/sanitize.ts';
 import { quoteIfWord } from '../../core/text.ts';
 import type { View } from '../../engine/operation.ts';
 import { mountViews } from '../../engine/views.ts';
-import { similarKey } from '../../keys/selection/select.ts';
+import { similarKeys } from '../../keys/selection/select.ts';
 import type { RawArguments } from './arguments/raw.ts';
 import { regenerateButton } from './arguments/regenerate.ts';
 import { mayHoldValue } from './arguments/typed-values.ts';
 import { type Command, type Invocation, isReadOnly } from './command.ts';
 import type { DispatchRequest } from './dispatcher-interface.ts';
 import { typedCommand } from './help.ts';
+import { withName } from './resolve-names.ts';
 
 /** Button labels for the commands that errors suggest. */
 const buttonLabels: Readonly<Record<string, string>> = {
@@ -97,9 +98,9 @@ export function secretChoiceCard(request: Invocation, error: ChatelaineError): C
 /** Returns a button for each secret or key that the user may have meant. */
 function candidateButtons(request: Invocation, error: ChatelaineError): Card['actions'] {
   const { command, rawArgs } = request;
-  const { candidates = [], argument, namedPath } = error;
+  const { candidates = [], code } = error;
   if (candidates.length === 0) return undefined;
-  if (isKnownError(error, 'no-such-secret')) {
+  if (code === 'no-such-secret') {
     // For a command that changes something, the buttons only show the suggested secret's status, so that a guess at a
     // misspelled name never leads to a change.
     const [subject = 'target'] = command.positional;
@@ -112,17 +113,23 @@ function candidateButtons(request: Invocation, error: ChatelaineError): Card['ac
       );
   }
   if (mayHoldValue(command, rawArgs)) return undefined;
-  if (argument === 'path' || argument === 'target') {
-    return candidates.slice(0, maxChoices).map((choice) => ({
-      label: choice,
-      command: typedCommand(command, {
-        ...(namedPath && { path: namedPath }),
-        ...rawArgs,
-        [argument]: choice,
-      }),
-    }));
-  }
+  const choose = choiceOf(request, error);
+  if (choose !== undefined)
+    return candidates
+      .slice(0, maxChoices)
+      .map((choice) => ({ label: choice, command: typedCommand(command, choose(choice)) }));
   return keyButtons(request, error);
+}
+
+/** Returns a function that puts a chosen name or path into the arguments. Undefined if the choice is among keys. */
+function choiceOf(
+  request: Invocation,
+  { code, argument, namedPath, unknownNames }: ChatelaineError,
+): ((choice: string) => RawArguments) | undefined {
+  const [word] = unknownNames?.words ?? [];
+  if (code === 'ambiguous-secret' && word !== undefined) return (choice) => withName(request, word, choice);
+  if (argument !== 'path' && argument !== 'target') return undefined;
+  return (choice) => ({ ...(namedPath && { path: namedPath }), ...request.rawArgs, [argument]: choice });
 }
 
 /** A message shows no more buttons than this. */
@@ -153,8 +160,8 @@ function correctionButton(
   typed: readonly string[],
   keys: readonly string[],
 ): readonly Action[] | undefined {
-  const matches = typed.flatMap((name) => similarKey(name, keys) ?? []);
-  if (matches.length < typed.length) return undefined;
+  const matches = similarKeys(typed, keys);
+  if (matches === undefined) return undefined;
   const [verb, flags] = isReadOnly(command) ? ['Show', undefined] : ['Preview with', { dryRun: true }];
   const corrected = typedCommand(command, { ...rawArgs, properties: matches, ...flags });
   return [{ label: `${verb} ${matches.join(', ')}`, command: corrected }];

@@ -3,15 +3,15 @@
 import type { Call } from '../../core/async/call.ts';
 import { fallBackTo } from '../../core/async/interruption.ts';
 import { say, suggest } from '../../core/cards/message.ts';
-import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../core/errors.ts';
+import { amendError, type ChatelaineError, errorBeforeChange, isKnownError } from '../../core/errors.ts';
 import type { Actor, KeyName, VaultPath } from '../../core/names/names.ts';
 import type { KeyTree, Vault } from '../../core/ports/vault.ts';
 import { listKeys } from '../../core/text.ts';
 import type { Permission, Permissions } from '../../engine/permissions/permissions.ts';
-import { pathsOf, type Secret, type Secrets } from '../../engine/permissions/visible-secrets.ts';
+import { maySupply, pathsOf, type Secret, type Secrets } from '../../engine/permissions/visible-secrets.ts';
 import { isReported } from '../state/leaks-in-use.ts';
-import { readKeyTree } from './nested.ts';
-import { adviceIfValue, findMistypedKey, mayBeValue } from './select.ts';
+import { findLeaves, readKeyTree } from './nested.ts';
+import { adviceIfValue, chooseKeyAdvice, findMistypedKey, mayBeValue } from './select.ts';
 import { type KeysByPath, sourcesOf } from './sources.ts';
 import { explainUnknownKeys } from './unsupported-paths.ts';
 
@@ -81,6 +81,26 @@ async function locate(
   if (unknown.length > 0 && !isDecided(chosen, choices)) throw noSuchKey(context, secret, request, unknown);
   if (choices.length === 0) throw differentPaths(secret, keys, sources, mount);
   return pick(secret, chosen, { keys, choices, keysByPath }, mount);
+}
+
+/** For a command that needs a key, but got none. Lists the keys of all the paths, so that the user can choose one. */
+export async function withKeyChoices(
+  context: PathContext,
+  { name, target, paths }: Secret,
+  action: 'rotate' | 'set',
+  error: unknown,
+): Promise<unknown> {
+  if (!isKnownError(error, 'ambiguous-secret') || error.argument !== 'properties') return error;
+  const trees = await readKeys(context, paths).catch(fallBackTo<KeysByPath>(new Map(), context.call));
+  const extracted = [...trees].flatMap(([path, tree]) =>
+    findLeaves(tree).names.filter((key) =>
+      target.reads.some((read) => read.path === path && maySupply(read, key)),
+    ),
+  );
+  const candidates = [...new Set([...(error.candidates ?? []), ...extracted])] as KeyName[];
+  return candidates.length === 0
+    ? error
+    : amendError(error, { candidates, next: chooseKeyAdvice(name, action, candidates) });
 }
 
 /** A leaked value has to be replaced even if another path overrides it. */

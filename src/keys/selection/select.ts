@@ -158,16 +158,20 @@ function noneNamed(
       next: say`To add the first key, run ${suggestNewKey(secret, action, 'NAME')}`,
     };
   }
-  const command = (name: string) => suggest(`secret ${action}`, { target: secret.name, properties: [name] });
+  const missing = expected.length === 0 ? '' : ` Vault has no value for ${expected.join(', ')} yet.`;
+  return {
+    problem: `this secret has ${all.length} keys, and you didn’t specify one`,
+    next: say`${chooseKeyAdvice(secret.name, action, all)}${missing}`,
+  };
+}
+
+export function chooseKeyAdvice(target: string, action: WriteAction, all: readonly KeyName[]): Message {
+  const command = (name: string) => suggest(`secret ${action}`, { target, properties: [name] });
   const choices =
     all.length > 5
       ? `${command('KEY').text} with one of these: ${all.join(', ')}`
       : joinMessages(all.map(command), ' or ');
-  const missing = expected.length === 0 ? '' : ` Vault has no value for ${expected.join(', ')} yet.`;
-  return {
-    problem: `this secret has ${all.length} keys, and you didn’t specify one`,
-    next: say`To choose a key, run ${choices}.${missing}`,
-  };
+  return say`To choose a key, run ${choices}.`;
 }
 
 /** The button leaves out the placeholder, so its form asks for the key. */
@@ -179,9 +183,15 @@ function suggestNewKey({ name }: Secret, action: WriteAction, placeholder: strin
 }
 
 function suggestKeys(unknown: readonly KeyName[], all: readonly KeyName[]): string {
-  const similar = unknown.flatMap((name) => similarKey(name, all) ?? []);
-  if (similar.length === unknown.length) return `Did you mean ${similar.join(', ')}? `;
+  const similar = similarKeys(unknown, all);
+  if (similar !== undefined) return `Did you mean ${similar.join(', ')}? `;
   return all.length === 0 ? '' : `Available keys: ${all.join(', ')}. `;
+}
+
+/** Undefined unless each word is like a key. Several words can be parts of one, as in `api key`. */
+export function similarKeys(typed: readonly string[], all: readonly string[]): readonly string[] | undefined {
+  const similar = typed.flatMap((name) => similarKey(name, all) ?? []);
+  return similar.length === typed.length ? [...new Set(similar)] : undefined;
 }
 
 /** Also finds a key whose name has more words, such as OPENAI_API_KEY for OPENAI_KEY. */

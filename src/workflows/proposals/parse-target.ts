@@ -21,5 +21,6 @@ export function parseTarget(text: string, view?: ViewName): PlainObjectName {
     activity: 'planning a new secret',
     problem: 'a new secret needs a namespace and a name',
     next: 'Use a name such as `media/jellyseerr`, with only lowercase letters, digits and hyphens.',
+    unknownNames: { words: [text, plain], form: 'manifest' },
   });
 }

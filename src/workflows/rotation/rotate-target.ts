@@ -19,7 +19,7 @@ import { FreezeScope } from '../../engine/permissions/freeze-scope.ts';
 import { findSecretOrCertificate } from '../../engine/permissions/visible-certificates.ts';
 import type { Secret } from '../../engine/permissions/visible-secrets.ts';
 import type { RotationLocation } from '../../keys/metadata/locations.ts';
-import { findSecretToChange } from '../../keys/selection/choose-path.ts';
+import { findSecretToChange, withKeyChoices } from '../../keys/selection/choose-path.ts';
 import { findVaultKey, mayRead } from '../../keys/selection/select.ts';
 import { previewOrStartBatch } from './batch/start.ts';
 import type { RecipeOptions } from './kinds/definition.ts';
@@ -180,7 +180,8 @@ async function rotateOne(context: RotateContext, args: SingleArguments): Promise
   try {
     return await startRotation(context, { attendance: 'command', secret, keys, ...options });
   } catch (error) {
-    if (!isKnownError(error, 'location-unknown')) throw error;
+    if (!isKnownError(error, 'location-unknown'))
+      throw await withKeyChoices(context, secret, 'rotate', error);
     const chosen = path ?? secret.paths.find((each) => each === found.secret.namedPath);
     // The question supplies the location, and only keys have one, so `--overlap` doesn't apply.
     const { location: _location, overlap: _overlap, ...others } = flags;

@@ -330,7 +330,7 @@ describe('a user without access', () => {
   test('hides a namespace’s contents from a user who can’t read it', async () => {
     const there = await refused('/secret rotate security/oauth2-proxy', people.requester);
     const notThere = await refused('/secret rotate security/no-such', people.requester);
-    const strip = (text: string): string => text.replace(/Request \w+/, '');
+    const strip = (text: string): string => text.replace(/Request \w+|security\/\S+/g, '');
     expect(strip(there)).toBe(strip(notThere));
   });
 });

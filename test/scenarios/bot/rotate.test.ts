@@ -324,12 +324,12 @@ describe('a button', () => {
   });
 });
 
-test('tells a user with a grant for another namespace what is missing and whom to ask', async () => {
+test('tells a user with a grant for another namespace whom to ask', async () => {
   const before = world.vault.read('security/oauth2-proxy');
   const card = await ask(world, '/secret rotate security/oauth2-proxy cookie-secret', {
     as: people.requester,
   });
-  expect(card.text).toContain('🔴 You don’t have permission to rotate secrets in security');
+  expect(card.text).toContain('or you don’t have access to it');
   expect(card.text).toContain('Ask @platform-admins');
   expect(card.entry.ephemeral).toBe(true);
   expect(world.vault.read('security/oauth2-proxy')).toEqual(before);

@@ -18,7 +18,7 @@ import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { readLocations, locations as validLocations } from '../../../keys/metadata/locations.ts';
 import type { Refusal } from '../../../keys/refusals/refusal.ts';
 import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
-import { findSecretToChange } from '../../../keys/selection/choose-path.ts';
+import { findSecretToChange, withKeyChoices } from '../../../keys/selection/choose-path.ts';
 import { managedKeysAt } from '../../../keys/selection/issuer-entries.ts';
 import { chooseKey, findLeaves, type SecretStructure } from '../../../keys/selection/nested.ts';
 import { checkValueFitsUrls } from '../../../keys/selection/template-uses.ts';
@@ -303,7 +303,11 @@ async function resolvePath(
   const { paths } = secrets.identify(target, 'set', deciding);
   const path = chosenPath ?? paths.find((each) => each === shown);
   const secret = await findSecretToChange(context, { target, permission: 'set', keys: deciding, path });
-  return { secret, path: singlePath(secret, vault.mount) };
+  try {
+    return { secret, path: singlePath(secret, vault.mount) };
+  } catch (error) {
+    throw isRestore ? error : await withKeyChoices(context, secret, 'set', error);
+  }
 }
 
 function superuserWarnings({ atStart }: DatabaseUsage, names: readonly KeyName[]): string[] {

@@ -39,7 +39,14 @@ export type Deployed = Pick<RepositorySnapshot, 'appliedBy' | 'neededBy'>;
  * repository.
  */
 export async function assertNamespaceExists(
-  { actor, call, permissions, cluster, deployer }: CollisionContext & Pick<ProposalContext, 'deployer'>,
+  {
+    actor,
+    call,
+    permissions,
+    cluster,
+    deployer,
+    vault,
+  }: CollisionContext & Pick<ProposalContext, 'deployer' | 'vault'>,
   { manifests }: Pick<ProposalServices, 'manifests'>,
   snapshot: RepositorySnapshot,
   object: NewObject,
@@ -60,6 +67,10 @@ export async function assertNamespaceExists(
     activity: 'planning a new secret',
     problem: `namespace ${namespace} doesn’t exist, so ${deployer.name} wouldn’t be able to apply the secret`,
     next: `${similar.length === 0 ? '' : `Did you mean ${similar.join(' or ')}? `}To use a new namespace, add it to Git first.`,
+    // `kv/myapp` looks like a new secret's name, but may be the path of an existing one.
+    ...([vault.mount, 'data'].includes(namespace) && {
+      unknownNames: { words: [formatObjectName(object.target)], form: 'manifest' },
+    }),
   });
 }
 

@@ -45,6 +45,9 @@ const synonyms: Readonly<Record<string, readonly string[]>> = {
   'vault snapshot': ['backup'],
 };
 
+/** Guesses such as `unseal-status`, `is-sealed` and `vault`. */
+const sealWords = /seal|^vault|^(?:open)?bao|^health/;
+
 export interface ParseOptions extends Omit<Requester, 'actor'> {
   readonly commands: readonly Command[];
   /** Set if several clusters or mounts are configured. The target is then looked up when the command runs (src/interfaces/dispatcher/routing/route.ts). */
@@ -347,7 +350,10 @@ function lookUpTarget(requester: ParseRequest, command: Command, rawArgs: RawArg
 
 /** Also finds a subcommand that was typed under the other slash command. */
 function findBySynonym(commands: readonly Command[], word: string): Command | undefined {
-  return commands.find(({ name }) => name.endsWith(` ${word}`) || synonyms[name]?.includes(word) === true);
+  return (
+    commands.find(({ name }) => name.endsWith(` ${word}`) || synonyms[name]?.includes(word) === true) ??
+    commands.find(({ name }) => name === 'vault status' && sealWords.test(word))
+  );
 }
 
 function findBySpelling(commands: readonly Command[], word: string): Command | undefined {

@@ -8,7 +8,7 @@ export function secretTarget() {
   return typedName(1).meta({
     title: 'Secret',
     description:
-      'ExternalSecret in the form namespace/name. You can omit the namespace if the name is unique',
+      'Name of the ExternalSecret, its Secret or its workload, with or without the namespace, or its Vault path',
     field: 'target',
   });
 }

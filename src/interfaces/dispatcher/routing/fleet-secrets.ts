@@ -5,16 +5,14 @@ import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { View } from '../../../engine/operation.ts';
 import type { Permission } from '../../../engine/permissions/permissions.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
-import { mountViews } from '../../../engine/views.ts';
+import { loadedMountViews } from '../../../engine/views.ts';
 import type { FoundTarget } from '../command.ts';
 import { unlessRefused } from '../unless-refused.ts';
 import { routeTarget } from './route.ts';
 
 /** The secrets that the actor may read, in every mount whose clusters are loaded. Throws cache-not-ready if none is. */
 export function secretsEverywhere(home: View, actor: Actor): readonly SyncedSecret[] {
-  const views = mountViews(home.fleet);
-  const loaded = views.filter(({ cluster }) => cluster.health().ready);
-  const lists = (loaded.length > 0 ? loaded : views).map((view) => secretsIn(view, actor).all());
+  const lists = loadedMountViews(home.fleet).map((view) => secretsIn(view, actor).all());
   return lists.length === 1 ? (lists[0] ?? []) : lists.flat();
 }
 

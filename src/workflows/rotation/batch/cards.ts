@@ -107,6 +107,19 @@ export function confirmAction(state: BatchState, label: string, before: string |
   return { label, command: commandFor(state, { before, confirm: true }), confirms: true };
 }
 
+const maxWiderActions = 2;
+
+/** Each leads to another preview, with a scope that is wider by one name. */
+export function widerScopeActions(
+  { state, widerNames }: BatchPlan,
+  before: string | undefined,
+): readonly Action[] {
+  return widerNames.slice(0, maxWiderActions).map((name) => ({
+    label: `Include all of ${name}`,
+    command: commandFor({ ...state, scope: `${state.scope}, ${name}` }, { before }),
+  }));
+}
+
 export function markVaultOnlyActions(
   { state, manual }: BatchPlan,
   before: string | undefined,
@@ -135,7 +148,7 @@ export function previewCard(plan: BatchPlan, before?: string): Card {
         open.length === 0
           ? ['There are no values that need to be rotated.']
           : [...open, ...batchWarnings(plan)],
-      actions: markVaultOnlyActions(plan, before),
+      actions: [...widerScopeActions(plan, before), ...markVaultOnlyActions(plan, before)],
     };
   }
   return {
@@ -156,6 +169,7 @@ export function previewCard(plan: BatchPlan, before?: string): Card {
     details: rotations.map(describeItem),
     actions: [
       confirmAction(state, `Rotate ${count(values, 'value')}`, before),
+      ...widerScopeActions(plan, before),
       ...markVaultOnlyActions(plan, before),
     ],
   };

@@ -50,6 +50,7 @@ import { mountsToSearch } from './mounts.ts';
 import {
   countHiddenSecrets,
   emptyScopeError,
+  noteWiderReadings,
   type PlannedPath,
   type PlannedRole,
   userOfScope,
@@ -122,6 +123,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     parts,
     manual,
     ...leakedValues(plans, manual, unmanaged),
+    widerNames: request.keys === undefined ? noteWiderReadings(context, scopes) : [],
     leakedKeys: request.keys && selections.flatMap(leakedKeysIn),
     olderWorkloads: plans.flatMap((each) => each.olderWorkloads ?? []),
     unknownFormats: plans.flatMap((each) => each.unknownFormats ?? []),

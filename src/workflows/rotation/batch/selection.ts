@@ -11,9 +11,11 @@ import { quoteIfWord } from '../../../core/text.ts';
 import { isPasswordLike } from '../../../core/value-shapes.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { appliesInCluster, type FreezeScope, scopeParts } from '../../../engine/permissions/freeze-scope.ts';
+import { readingsOf } from '../../../engine/permissions/name-readings.ts';
 import { compilePattern } from '../../../engine/permissions/patterns.ts';
 import { unsupportedPathsOf } from '../../../engine/permissions/unsupported-paths.ts';
-import { pathsOf, secretsVisibleTo } from '../../../engine/permissions/visible-secrets.ts';
+import { pathsOf, secretsIn, secretsVisibleTo } from '../../../engine/permissions/visible-secrets.ts';
+import { mountViews } from '../../../engine/views.ts';
 import { PathRotation, RoleRotation } from './state.ts';
 
 /** A secret, with those of its paths and roles that the scopes select. */
@@ -63,6 +65,38 @@ export function emptyScopeError(scope: FreezeScope): ChatelaineError {
     activity: 'selecting the secrets',
     problem: `none of the secrets that you can access match ${shown}`,
     next: say`Specify a namespace, a secret, a Vault path or a pattern such as \`media/*\`. To see your secrets, run ${suggest('secret list')}.`,
+    unknownNames: { words: [scope], form: 'scope' },
+  });
+}
+
+/**
+ * A word that selects something keeps that meaning, although it may also name more, as `wiki` does if it is both a path
+ * and a secret with a second path. Notes what the scopes leave out, and returns the full names that would cover it.
+ */
+export function noteWiderReadings(
+  context: RequestContext,
+  scopes: readonly FreezeScope[],
+): readonly string[] {
+  const { fleet, actor } = context;
+  const views = mountViews(fleet).filter(({ cluster }) => cluster.health().ready);
+  const readings = scopes
+    .filter((scope) => !scope.includes('*'))
+    .flatMap((scope) => readingsOf(views, actor, scope, 'scope'));
+  if (readings.length === 0) return [];
+  const covered = new Set(
+    views.flatMap((view) =>
+      scopes
+        .flatMap((scope) => selectSecrets({ ...context, ...view, secrets: secretsIn(view, actor) }, scope))
+        .flatMap(({ paths, roles }) => [
+          ...paths.map((path) => `${view.vault.mount}/${path}`),
+          ...roles.map(credentialsPath),
+        ]),
+    ),
+  );
+  return readings.flatMap(({ name, values }) => {
+    const omitted = [...values].filter((each) => !covered.has(each));
+    for (const each of omitted) context.addNote?.('wider-reading', `${each} (in ${name})`);
+    return omitted.length > 0 ? name : [];
   });
 }
 

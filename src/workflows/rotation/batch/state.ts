@@ -238,6 +238,8 @@ export interface BatchPlan {
   readonly leakedObjects: readonly LeakedObjectName[];
   /** Each path's leaked keys, if the report names keys. */
   readonly leakedKeys?: readonly (LeakedPath & { readonly keys: readonly KeyName[] })[] | undefined;
+  /** The full names of what a typed word can also mean, but doesn't cover. */
+  readonly widerNames: readonly string[];
   /** The values that would be rotated, but whose format isn't recorded, such as `token in media/sonarr`. */
   readonly unknownFormats: readonly string[];
   /** The workloads that a leak's manual steps will restart, because their pods are older than an ExternalSecret's edit. */

@@ -185,8 +185,7 @@ async function listKeysOf(
 /** Throws no-such-property unless each key is in a scope, and each scope has one of the keys. */
 export function assertKeysFound(selections: readonly KeySelection[], { scopes, keys = [] }: LeakScope): void {
   const missing = keys.filter((key) => !selections.some(({ found }) => found.includes(key)));
-  if (missing.length > 0)
-    throw missingKeysError(scopes.join(', '), missing, suggestKeys(missing, selections));
+  if (missing.length > 0) throw missingKeysError(scopes, missing, suggestKeys(missing, selections));
   const hasKey = (scope: FreezeScope, { context, paths, found }: KeySelection): boolean =>
     selectSecrets(context, scope).some(
       (each) =>
@@ -197,15 +196,18 @@ export function assertKeysFound(selections: readonly KeySelection[], { scopes, k
         ),
     );
   const empty = scopes.find((scope) => !selections.some((each) => hasKey(scope, each)));
-  if (empty !== undefined) throw missingKeysError(empty, keys);
+  if (empty !== undefined) throw missingKeysError([empty], keys);
 }
 
-function missingKeysError(scope: string, keys: readonly KeyName[], hint = ''): ChatelaineError {
+/** A wider reading of a scope may have the keys. */
+function missingKeysError(scopes: readonly string[], keys: readonly KeyName[], hint = ''): ChatelaineError {
+  const scope = scopes.join(', ');
   return errorBeforeChange({
     code: 'no-such-property',
     activity: `selecting the secrets in ${scope}`,
     problem: `Vault has no key named ${listTyped(keys)} for ${scope}`,
     next: `${hint}Use the key’s name in Vault, or leave out --key to report everything.`,
+    unknownNames: { words: scopes, form: 'scope' },
   });
 }
 
@@ -224,6 +226,7 @@ export async function unknownWordError(
   return amendError(error, {
     problem: `${error.problem}, and ${scope} has no key of that name in Vault`,
     next: suggestKeys([key], selections).trimEnd() || adviceOf(error),
+    unknownNames: { words: [word, scope], form: 'scope' },
   });
 }
 

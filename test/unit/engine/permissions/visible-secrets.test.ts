@@ -122,22 +122,18 @@ describe('find', () => {
     expect(faultOf('galler', mediaPerson).next).toBe('To see all secrets, run `/secret list`.');
   });
 
-  test.each([
-    '',
-    'a/b/c',
-    '/',
-    'Media/Jellyfin',
-    '../etc',
-    'a b',
-    'kv/../x',
-    'media/jellyfin?version=1',
-    '-',
-    'jellyfin\n',
-  ])('%j is not the name of a secret', (target) => {
-    expect(faultOf(target)).toMatchObject({
-      code: 'bad-argument',
-      problem: expect.stringContaining('is not a valid name') as string,
-    });
+  test.each(['', '/', '../etc', 'a b', 'kv/../x', 'media/jellyfin?version=1', '-', 'jellyfin\n'])(
+    '%j is not the name of a secret',
+    (target) => {
+      expect(faultOf(target)).toMatchObject({
+        code: 'bad-argument',
+        problem: expect.stringContaining('is not a valid name') as string,
+      });
+    },
+  );
+
+  test.each(['a/b/c', 'Media/Jellyfin'])('%j is left to the resolver, because it may be a path', (target) => {
+    expect(faultOf(target)).toMatchObject({ code: 'bad-argument', unknownNames: { words: [target] } });
   });
 });
 

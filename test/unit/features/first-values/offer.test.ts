@@ -195,7 +195,9 @@ test.each([
   ],
 ])('the grants refuse %s', async (_what, reads, grants) => {
   const { offer, press, harness } = openNewApp(reads, { grants, page: true });
-  expect(wordsOf(await press(await offer(), 'Provide', mediaPerson))).toContain('permission');
+  expect(wordsOf(await press(await offer(), 'Provide', mediaPerson))).toMatch(
+    /don’t have (permission|access)/,
+  );
   expectUntouched(harness);
 });
 

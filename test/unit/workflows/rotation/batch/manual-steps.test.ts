@@ -26,7 +26,7 @@ test('the preview and the leak report show each command for its own Vault', () =
   const left = vaults.map((vault) => stepIn(vault, vaults));
   const state = { scope: '*', since: '2026-01-01T00:00:00Z', rotations: [], left };
   for (const card of [
-    previewCard({ state, manual: [], unknownFormats: [] }),
+    previewCard({ state, manual: [], unknownFormats: [], widerNames: [] }),
     ...leakReportCards(state, {}),
   ]) {
     const { lines } = renderShellCommandsInCard(card, (vault) =>

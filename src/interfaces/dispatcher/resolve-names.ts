@@ -1,0 +1,96 @@
+/**
+ * Lets every command take any name from the manifests. A command first takes a word as it is, which may also be a
+ * certificate, a namespace or a deleted secret. Only a word that means nothing to it is resolved, so that no name changes
+ * its meaning.
+ */
+
+import { errorBeforeChange, isKnownError, type UnknownNames } from '../../core/errors.ts';
+import { locate, locateName, noFocus } from '../../core/names/locate.ts';
+import { type Actor, tidyName } from '../../core/names/names.ts';
+import { quote } from '../../core/sanitize.ts';
+import type { View } from '../../engine/operation.ts';
+import { readingsOf } from '../../engine/permissions/name-readings.ts';
+import { loadedMountViews } from '../../engine/views.ts';
+import type { RawArguments } from './arguments/raw.ts';
+import type { Invocation } from './command.ts';
+import { secretsEverywhere } from './routing/fleet-secrets.ts';
+import { unlessRefused } from './unless-refused.ts';
+
+/** Repeats `run` with a full name for each word that it doesn't know. Throws ambiguous-secret, and what `run` throws. */
+export async function withResolvedNames<Answer extends { readonly unknownNames?: UnknownNames | undefined }>(
+  home: View,
+  request: Invocation & { readonly actor: Actor },
+  run: (rawArgs: RawArguments) => Promise<Answer>,
+  resolved: readonly string[] = [],
+): Promise<Answer> {
+  const outcome = await run(request.rawArgs).catch((error: unknown) => {
+    if (isKnownError(error)) return error;
+    throw error;
+  });
+  const found = outcome.unknownNames && resolve(home, request, outcome.unknownNames, resolved);
+  if (found !== undefined) {
+    const rawArgs = withName(request, found.word, found.name);
+    return withResolvedNames(home, { ...request, rawArgs }, run, [...resolved, tidyName(found.name)]);
+  }
+  if (isKnownError(outcome)) throw outcome;
+  return outcome;
+}
+
+const maxNamed = 5;
+
+function resolve(
+  home: View,
+  request: Invocation & { readonly actor: Actor },
+  { words, form }: UnknownNames,
+  resolved: readonly string[],
+): { readonly word: string; readonly name: string } | undefined {
+  const { actor } = request;
+  const typed = wordsIn(request).map(tidyName);
+  for (const word of words.filter((each) => typed.includes(tidyName(each)))) {
+    if (resolved.includes(tidyName(word)) || isNamespace(home, actor, { words: [word], form })) continue;
+    const readings = unlessRefused(() => readingsOf(loadedMountViews(home.fleet), actor, word, form)) ?? [];
+    const candidates = readings.map(({ name }) => name).toSorted();
+    const [name, another] = candidates;
+    if (name === undefined || candidates.includes(word)) continue;
+    if (another === undefined) return { word, name };
+    const more = candidates.length > maxNamed ? ` and ${candidates.length - maxNamed} more` : '';
+    throw errorBeforeChange({
+      code: 'ambiguous-secret',
+      activity: `looking for ${quote(word)}`,
+      problem: `${quote(word)} can mean ${candidates.slice(0, maxNamed).join(' or ')}${more}`,
+      next: 'Use one of those names.',
+      candidates,
+      unknownNames: { words: [word], form },
+    });
+  }
+  return undefined;
+}
+
+/** A command that takes namespaces has understood such a word, whatever else it lacked. */
+function isNamespace(home: View, actor: Actor, { words: [word = ''], form }: UnknownNames): boolean {
+  if (form !== 'scope' && form !== 'freeze') return false;
+  const all = unlessRefused(() => secretsEverywhere(home, actor)) ?? [];
+  return all.some((each) => locate(noFocus, each).namespace === locateName(noFocus, word).name);
+}
+
+const separators = /[\s,]+/;
+
+function wordsIn({ command, rawArgs }: Invocation): readonly string[] {
+  const [subject = ''] = command.positional;
+  return [rawArgs[subject] ?? []].flat().flatMap((each) => String(each).split(separators));
+}
+
+/**
+ * Replaces a word of the command's first argument. A pull request is no longer confirmed, because a script that repeats
+ * a removal would otherwise go on to a namesake.
+ */
+export function withName(request: Invocation, word: string, name: string): RawArguments {
+  const { command, rawArgs } = request;
+  const [subject = ''] = command.positional;
+  const words = wordsIn(request).map((each) => (tidyName(each) === tidyName(word) ? name : each));
+  const { confirm: _confirm, ...unconfirmed } = rawArgs;
+  return {
+    ...(command.permission === 'remove' ? unconfirmed : rawArgs),
+    [subject]: Array.isArray(rawArgs[subject]) ? words : words.join(','),
+  };
+}

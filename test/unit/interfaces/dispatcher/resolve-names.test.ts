@@ -1,0 +1,244 @@
+/** Every command takes every name from the manifests. */
+
+import { describe, expect, test } from 'vitest';
+import { commands } from '../../../../commands/index.ts';
+import { subjectOf } from '../../../../src/interfaces/dispatcher/arguments/namespace-flag.ts';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
+import { openGitHarness } from '../../../support/git-harness.ts';
+import { admin, canary, grant, mediaPerson, openHarness, shownText } from '../../../support/harness.ts';
+
+const manifest = `---
+apiVersion: external-secrets.io/v1
+kind: ExternalSecret
+metadata:
+  name: app-credentials
+spec:
+  refreshInterval: 1h
+  secretStoreRef:
+    kind: ClusterSecretStore
+    name: vault
+  target:
+    name: app-env
+  data:
+    - secretKey: password
+      remoteRef:
+        key: kv/data/myapp
+        property: password
+`;
+
+const folder = 'kubernetes/apps/media/app-credentials/app';
+
+function withReferenceSecret() {
+  const harness = openGitHarness();
+  harness.vault.put('myapp', { password: canary }, { 'chatelaine-locations': 'password=vault-only' });
+  harness.cluster.add(
+    externalSecret('media/app-credentials', ['myapp#password'], { targetSecret: 'app-env' }),
+  );
+  harness.cluster.run(workload('media/shop'), 'app-env');
+  harness.gitHost.put(`${folder}/externalsecret.yaml`, manifest);
+  harness.gitHost.put(
+    `${folder}/kustomization.yaml`,
+    'resources:\n  - ./externalsecret.yaml\n  - ./helmrelease.yaml\n',
+  );
+  return harness;
+}
+
+const names = [
+  'media/app-credentials',
+  'app-credentials',
+  'media/app-env',
+  'app-env',
+  'media/shop',
+  'shop',
+  'myapp',
+  'data/myapp',
+  'kv/myapp',
+  'kv/data/myapp',
+];
+
+/** The rest of each command's line, and what it says once it has found the secret. */
+const lines = {
+  status: ['', /media\/app-credentials/],
+  get: ['', /-mount=kv myapp/],
+  uses: ['', /media\/shop/],
+  history: ['', /v7/],
+  list: ['', /media\/app-credentials/],
+  todo: ['', /media\/app-credentials/],
+  classify: ['', /password/],
+  rotate: ['--dry-run', /kv\/myapp \(as v8\)/],
+  set: ['password --dry-run', /kv\/myapp \(as v8\)/],
+  sync: ['--dry-run', /media\/app-credentials/],
+  undo: ['', /media\/app-credentials/],
+  policy: ['--every 90d --dry-run', /kv\/myapp/],
+  leaked: ['password', /password in media\/app-credentials/],
+  revoked: ['password', /media\/app-credentials/],
+  revoke: ['password', /media\/app-credentials/],
+  dismiss: ['--kind expiring --reason done', /media\/app-credentials/],
+  adopt: ['password --dry-run', /Namespace media has no CloudNativePG Cluster/],
+  new: ['session-secret --dry-run', /app-credentials\/app\/externalsecret\.yaml/],
+  remove: ['', /app-credentials\/app\/externalsecret\.yaml/],
+  freeze: ['--reason moving', /1 secret/],
+  thaw: ['', /allowed again/],
+};
+
+test('the table has every command that takes a name', () => {
+  const taking = commands.filter((each) => subjectOf(each) !== undefined).map(({ name }) => name);
+  expect(taking.toSorted()).toEqual(
+    Object.keys(lines)
+      .map((word) => `secret ${word}`)
+      .toSorted(),
+  );
+});
+
+/** For `new`, such a name is that of a new ExternalSecret. */
+const isNewName = (word, name) => word === 'new' && ['media/app-env', 'media/shop'].includes(name);
+
+describe.each(Object.entries(lines))('%s', (word, [rest, expected]) => {
+  test.each(names.filter((name) => !isNewName(word, name)))('%s', async (name) => {
+    const harness = withReferenceSecret();
+    if (word === 'thaw') await harness.ask(`secret freeze ${name} --reason moving`);
+    if (word === 'todo') harness.vault.put('myapp', { password: canary });
+    expect(shownText(await harness.ask(`secret ${word} ${name} ${rest}`))).toMatch(expected);
+  });
+});
+
+function withWiki(options = {}) {
+  const harness = openHarness(options);
+  harness.vault.put(
+    'wiki',
+    { SESSION_SECRET: canary },
+    { 'chatelaine-locations': 'SESSION_SECRET=vault-only' },
+  );
+  harness.vault.put('mail', { SMTP_PASSWORD: canary });
+  harness.cluster.add(externalSecret('home/wiki', ['wiki', 'mail']));
+  return harness;
+}
+
+describe('a word that is a path, and also a secret with a second path', () => {
+  const omission = 'This leaves out kv/mail (in home/wiki)';
+
+  test('keeps its meaning in a leak, whose preview and result name what they omit', async () => {
+    const harness = withWiki();
+    const preview = await harness.ask('secret leaked wiki');
+    expect(shownText(preview)).toContain(omission);
+    expect(shownText(preview)).not.toContain('SMTP_PASSWORD');
+    const [confirm, wider] = preview.actions;
+    expect(wider.label).toBe('Include all of home/wiki');
+    const whole = shownText(await harness.ask(wider.command));
+    expect(whole).toContain('SMTP_PASSWORD');
+    expect(whole).not.toContain('leaves out');
+    expect(shownText(await harness.ask(confirm.command))).toContain(omission);
+  });
+
+  test.each([
+    'rotate wiki,media/jellyfin',
+    'policy wiki,media/jellyfin --every 90d',
+    'freeze wiki --reason x',
+  ])('%s says so too', async (line) =>
+    expect(shownText(await withWiki().ask(`secret ${line}`))).toContain(omission),
+  );
+
+  test('is only a path if it has the mount', async () => {
+    expect(shownText(await withWiki().ask('secret leaked kv/wiki'))).not.toContain('leaves out');
+  });
+
+  test.each(['SMTP_PASSWORD', '--key SMTP_PASSWORD'])(
+    'is the secret if only that has the key %s',
+    async (key) => {
+      expect(shownText(await withWiki().ask(`secret leaked wiki ${key}`))).toContain(
+        'SMTP_PASSWORD in home/wiki',
+      );
+    },
+  );
+});
+
+test.each(['rotate', 'set'])('%s offers the keys of every path', async (word) => {
+  const { actions } = await withWiki().ask(`secret ${word} home/wiki`);
+  expect(actions.map(({ command }) => command.line)).toEqual(
+    ['SESSION_SECRET', 'SMTP_PASSWORD'].map((key) => `secret ${word} home/wiki ${key}`),
+  );
+});
+
+test('a word with unrelated readings gets a choice', async () => {
+  const harness = withWiki();
+  harness.cluster.run(workload('media/mail'), 'jellyfin');
+  const { actions } = await harness.ask('secret rotate mail');
+  expect(actions.map(({ command }) => command.line)).toEqual([
+    'secret rotate kv/mail',
+    'secret rotate media/jellyfin',
+  ]);
+  expect(harness.vault.secrets.get('mail').versions).toHaveLength(7);
+});
+
+test('a choice keeps the other scopes', async () => {
+  const harness = withWiki();
+  harness.cluster.add(externalSecret('media/notes', ['media/jellyfin']));
+  harness.cluster.add(externalSecret('home/notes', ['mail']));
+  const { actions } = await harness.ask('secret leaked kv/wiki notes');
+  expect(actions.map(({ command }) => command.line)).toEqual([
+    'secret leaked kv/wiki home/notes',
+    'secret leaked kv/wiki media/notes',
+  ]);
+});
+
+test('a certificate keeps its name, although a workload has it too', async () => {
+  const harness = withWiki();
+  harness.cluster.run(workload('media/web'), 'jellyfin');
+  expect(shownText(await harness.ask('secret status media/web'))).toContain('Certificate media/web');
+});
+
+test('a namespace that isn’t frozen doesn’t thaw a secret of that name', async () => {
+  const harness = withWiki();
+  harness.cluster.add(externalSecret('home/media', ['mail']));
+  await harness.ask('secret freeze home/media --reason moving');
+  expect((await harness.ask('secret thaw media')).title).toBe('Couldn’t find a freeze on media');
+});
+
+test('a removal under another name is only previewed', async () => {
+  const harness = withReferenceSecret();
+  const { actions } = await harness.ask('secret remove media/shop --confirm');
+  expect(actions[0].command.line).toContain('secret remove media/app-credentials --confirm');
+});
+
+describe('a user with one namespace', () => {
+  const open = () => {
+    const harness = withWiki({
+      grants: [grant(1, mediaPerson.id, ['read', 'rotate', 'freeze'], ['media'], ['media/**'])],
+    });
+    harness.cluster.run(workload('home/pages'), 'wiki');
+    return harness;
+  };
+
+  test.each([
+    ['pages', 'nowhere'],
+    ['home/pages', 'home/nowhere'],
+    ['kv/data/mail', 'kv/data/nowhere'],
+  ])('can’t tell %s from %s, and isn’t told that a permission is missing', async (hidden, absent) => {
+    const [one, other] = await Promise.all(
+      [hidden, absent].map((name) => open().ask(`secret rotate ${name}`, mediaPerson)),
+    );
+    expect(one.lines).toEqual(other.lines);
+    expect(shownText(one)).toContain('There is no secret with that name, or you don’t have access to it');
+  });
+
+  test.each(['rotate kv/data/media/jellyfin api-key --dry-run', 'freeze jellyfin --reason moving'])(
+    'may %s',
+    async (line) =>
+      expect(shownText(await open().ask(`secret ${line}`, mediaPerson))).toContain('media/jellyfin'),
+  );
+});
+
+test.each(['unseal-status', 'sealed', 'vault'])('/secret %s points to /vault status', async (word) => {
+  expect(shownText(await openHarness().ask(`secret ${word}`, admin))).toContain(
+    'Did you mean /vault status?',
+  );
+});
+
+test('the words of one key are corrected once', async () => {
+  const harness = openHarness();
+  harness.vault.put('media/sonarr', { SONARR_API_KEY: canary, other: canary });
+  harness.cluster.add(externalSecret('media/sonarr', ['media/sonarr']));
+  const card = await harness.ask('secret rotate media/sonarr api key');
+  expect(shownText(card)).toContain('Did you mean SONARR_API_KEY? ');
+  expect(card.actions[0].label).toBe('Preview with SONARR_API_KEY');
+});

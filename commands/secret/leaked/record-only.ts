@@ -51,6 +51,7 @@ export async function recordOnly(context: CommandContext, plan: BatchPlan): Prom
   );
   const isRecorded = steps.length > 0 && gaps.length === 0 && others === undefined;
   return {
+    isLeakRecorded: isRecorded,
     card: {
       state: 'failure',
       title: isRecorded

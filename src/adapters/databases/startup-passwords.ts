@@ -26,6 +26,8 @@ export async function findStartupPasswords(
     needManualRestart: all('needManualRestart'),
     superuser: all('superuser'),
     readOnce: all('readOnce'),
+    ...(all('adoptable').length > 0 && { adoptable: all('adoptable') }),
+    ...(all('ofMariadbOperator').length > 0 && { ofMariadbOperator: all('ofMariadbOperator') }),
     ...(all('mayBeReadOnce').length > 0 && { mayBeReadOnce: all('mayBeReadOnce') }),
     ...(all('unwatched').length > 0 && { unwatched: all('unwatched') }),
     ...(all('mayBeUnwatched').length > 0 && { mayBeUnwatched: all('mayBeUnwatched') }),
@@ -45,7 +47,11 @@ async function findStartupPasswordsOf(
   const own = using.flatMap((workload) =>
     (workloads.summary(workload)?.ownPasswords ?? [])
       .filter(({ secret }) => secret === reader.targetSecret)
-      .map((each) => ({ ...each, isByHand: workload.replicas > 0 && workload.restartedBy.who === 'no' })),
+      .map((each) => ({
+        ...each,
+        controller: workload.controller,
+        isByHand: workload.replicas > 0 && workload.restartedBy.who === 'no',
+      })),
   );
   const keys = possibleKeys(reader, change);
   const role = keys.includes('password') ? await findUnmanagedRole(context, reader, call) : 'none';
@@ -62,6 +68,10 @@ async function findStartupPasswordsOf(
     superuser: setting.length === 0 ? [] : from('INIT_POSTGRES_SUPER_PASS'),
     ...(role === 'superuser' && findUnwatched(content, from('password'))),
     mayBeReadOnce: role === 'unknown' ? from('password') : [],
+    adoptable: role === 'owner' ? from('password') : [],
+    ofMariadbOperator: own
+      .filter(({ controller }) => controller?.startsWith('MariaDB '))
+      .flatMap(({ key }) => from(key)),
     inLikelyChart: own.filter(({ isInferred }) => isInferred).flatMap(({ key }) => from(key)),
     readOnce: [
       ...new Set(

@@ -13,6 +13,7 @@ import { unchangedLine } from '../../interfaces/dispatcher/plan/cards.ts';
 import { quoteForShell } from '../../interfaces/terminal/shell-commands.ts';
 import { type Assumptions, describeLimits, describeVault, nameOfStore } from '../read-only/answers.ts';
 import type { WayBack } from './check-plan.ts';
+import { recordsLeak } from './supported.ts';
 
 export type TypedRequest = Pick<DispatchRequest, 'command' | 'rawArgs'>;
 
@@ -225,7 +226,14 @@ export function interruptedAnswer({ command, rawArgs }: TypedRequest, hasWritten
 export const revokeFirst: Card = {
   state: 'warning',
   title: 'If a vendor issued the key, revoke it there now',
-  lines: [
-    'The leak isn’t recorded yet. Until it is, don’t run `undo`, and give `rotate` and `set` the flag --no-rollback.',
-  ],
 };
+
+/** For a report that failed or was declined. */
+export const unrecordedLeakAdvice =
+  'Until the leak is recorded, don’t run `undo`, and add --no-rollback to `rotate` and `set`.';
+
+export function withLeakAdvice({ command, rawArgs }: TypedRequest, answer: CommandReply): CommandReply {
+  const { card, isLeakRecorded } = answer;
+  if (card === undefined || isLeakRecorded || !recordsLeak(command.name, rawArgs)) return answer;
+  return { ...answer, card: withMoreLines(card, [unrecordedLeakAdvice]) };
+}

@@ -10,7 +10,14 @@ import type { LoadedConfiguration } from '../../setup/config/load.ts';
 import type { TerminalRunner } from '../assemble.ts';
 import { restoreWithAccess } from '../connect/own-login.ts';
 import { type CliMode, openOwnAccess, type ReadOnlyOptions } from '../read-only/read-only.ts';
-import { describeAccess, describeOwnPlan, refusedAnswer, withAccess, withMoreLines } from './cards.ts';
+import {
+  describeAccess,
+  describeOwnPlan,
+  refusedAnswer,
+  withAccess,
+  withLeakAdvice,
+  withMoreLines,
+} from './cards.ts';
 import { checkPlan } from './check-plan.ts';
 import { type Conversation, converse } from './conversation.ts';
 import { type RunWrite, surfaceThatCopies } from './copy.ts';
@@ -113,7 +120,7 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
           ? parsed
           : { ...parsed, card: explainKvV1(runner.home, words) ?? parsed.card };
       },
-      run: (request) => run(runner, request),
+      run: async (request) => withLeakAdvice(request, await run(runner, request)),
     }),
   };
 }

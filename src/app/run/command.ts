@@ -34,7 +34,7 @@ import { slackNames } from '../connect/slack-names.ts';
 import { withoutAgent } from '../connect/vault-cli.ts';
 import { doctorArguments, runDoctor } from '../doctor/doctor.ts';
 import { findInstallation } from '../features.ts';
-import { revokeFirst, stoppedEarly } from '../own-login/cards.ts';
+import { revokeFirst, stoppedEarly, unrecordedLeakAdvice } from '../own-login/cards.ts';
 import type { RunWrite } from '../own-login/copy.ts';
 import { offerOwnLogin } from '../own-login/offer.ts';
 import { openOwnLoginMode } from '../own-login/own-login.ts';
@@ -73,11 +73,17 @@ export async function dispatch(options: CliOptions): Promise<number> {
     silenceBeforeQuestions(chosen);
     return await runCommand(setup, chosen, signal);
   } catch (error) {
-    // Print the error as JSON for the calling script, then rethrow it so that it is also written to standard error.
-    if (output === 'json' && isKnownError(error))
-      print({ ...terminal, output }, reportError(errorCard(error), error.code));
+    printFailure(options, error);
     throw error;
   }
+}
+
+/** Prints to standard output. The error itself is written to standard error afterwards. */
+function printFailure(options: CliOptions, error: unknown): void {
+  const target = { ...terminal, output: options.output };
+  if (reportsLeakWithoutBot(options)) print(target, { state: 'warning', title: unrecordedLeakAdvice });
+  if (options.output === 'json' && isKnownError(error))
+    print(target, reportError(errorCard(error), error.code));
 }
 
 function reportsLeakWithoutBot(options: CliOptions): boolean {

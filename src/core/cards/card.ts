@@ -333,6 +333,8 @@ export interface CommandReply {
   readonly assumption?: KeyAssumption | undefined;
   /** The replaced keys that seem to be a vendor's, if the result doesn't say to revoke their old values. */
   readonly vendorKeys?: readonly KeyAssumption[];
+  /** Whether `leaked` without the bot has recorded all of the leak. */
+  readonly isLeakRecorded?: boolean;
   /** Set if the card offers first values, which `--provide` with this ID accepts. */
   readonly offer?: { readonly id: string; readonly mayCopy: boolean } | undefined;
   /** Set for the preview of an undo. A version is safe unless a value in it has leaked, was revoked or has expired. */

@@ -53,6 +53,10 @@ export interface PasswordsSetAtStart {
    * change to them.
    */
   readonly readOnce: readonly KeyName[];
+  /** The keys in `readOnce` that a CloudNativePG Cluster gave its owner, and could manage instead. */
+  readonly adoptable?: readonly KeyName[];
+  /** The keys from which a server that mariadb-operator runs reads its passwords. */
+  readonly ofMariadbOperator?: readonly KeyName[];
   /** The keys that may belong in `readOnce`, because the bot lacks permission to list CloudNativePG Clusters. */
   readonly mayBeReadOnce?: readonly KeyName[];
   /** Passwords in a CloudNativePG Cluster's `superuserSecret`, if that lacks the label for noticing a change. */

@@ -23,8 +23,15 @@ export function creationStep({ issuer = 'the vendor', page }: ValueOrigin): stri
   return `1. Get a new value from ${issuer}${page === undefined ? '' : ` (${page})`}.`;
 }
 
-export const revocationStep =
-  '3. Keep the old value until you have seen the new one work, then revoke it there. If it has leaked, revoke it now.';
+/** What has been reported about the value that is to be replaced. */
+export type OldValue = 'leaked' | 'revoked';
+
+export function revocationAdvice(oldValue: OldValue | undefined): string {
+  if (oldValue === 'revoked') return 'The old value is already marked as revoked.';
+  return oldValue === 'leaked'
+    ? 'The old value has leaked, so revoke it there now.'
+    : `Keep the old value ${untilSeenToWork([])}, then revoke it there. If it has leaked, revoke it now.`;
+}
 
 /** Says what to watch before an old value is revoked. */
 export function untilSeenToWork(workloads: readonly string[]): string {

@@ -1,7 +1,7 @@
 /** Says what the bot assumes about keys that it recognises, but whose location nobody has recorded. */
 
 import type { CommandReply, KeyAssumption } from '../../core/cards/card.ts';
-import { untilSeenToWork, type ValueOrigin } from '../../core/products/replacement.ts';
+import { type OldValue, revocationAdvice, type ValueOrigin } from '../../core/products/replacement.ts';
 import { RefusalError } from '../refusals/refusal-error.ts';
 import { findObstruction, type KeyAnswer } from './answer.ts';
 import { describeKeyReason } from './reason.ts';
@@ -10,8 +10,8 @@ import { describeKeyReason } from './reason.ts';
 export function assumptionFor(answers: readonly KeyAnswer[]): KeyAssumption | undefined {
   const [first, another] = answers;
   if (first?.appearance.kind === 'issued' && first.product !== undefined && another === undefined) {
-    const { key, product, appearance } = first;
-    const vendor = vendorAssumption(key, { issuer: product.name, ...product.tokens });
+    const { key, product, appearance, oldValue } = first;
+    const vendor = vendorAssumption({ key, origin: { issuer: product.name, ...product.tokens }, oldValue });
     const guess = `${describeKeyReason({ key, ...appearance })} If it isn’t, stop and add --location vault-only.`;
     return { ...vendor, lines: [guess, ...vendor.lines] };
   }
@@ -26,18 +26,22 @@ export function assumptionFor(answers: readonly KeyAnswer[]): KeyAssumption | un
 /** Returns undefined unless a rotation would send a person to the key's vendor. */
 export function vendorOf(answer: KeyAnswer): KeyAssumption | undefined {
   const refusal = findObstruction([answer], 'command')?.refusal;
-  if (refusal?.code === 'issued-elsewhere') return vendorAssumption(answer.key, refusal.origin);
+  if (refusal?.code === 'issued-elsewhere') return vendorAssumption(refusal);
   const isLikely = refusal?.code === 'location-unknown' && answer.appearance.kind === 'issued';
   return isLikely ? assumptionFor([answer]) : undefined;
 }
 
-export function vendorAssumption(
-  key: string,
-  { issuer = 'its vendor', page, url }: ValueOrigin = {},
-): KeyAssumption {
+interface VendorKey {
+  readonly key: string;
+  readonly origin?: ValueOrigin | undefined;
+  readonly oldValue?: OldValue | undefined;
+}
+
+export function vendorAssumption({ key, origin = {}, oldValue }: VendorKey): KeyAssumption {
+  const { issuer = 'its vendor', page, url } = origin;
   const lines = [
     `Get a new one from ${issuer}${page === undefined ? '' : ` (${page})`}${url === undefined ? '.' : `: ${url}`}`,
-    `Keep the old one ${untilSeenToWork([])}, then revoke it there. If it has leaked, revoke it now.`,
+    revocationAdvice(oldValue),
   ];
   return { how: 'enter', keys: [key], lines, revokeAt: url ?? issuer };
 }
@@ -45,7 +49,7 @@ export function vendorAssumption(
 /** Returns the assumption in a rotation's question, or the one that follows from its refusal. */
 export function assumptionIn({ assumption, refusal: error }: CommandReply): KeyAssumption | undefined {
   const refusal = error instanceof RefusalError ? error.refusal : undefined;
-  if (refusal?.code === 'issued-elsewhere') return vendorAssumption(refusal.key, refusal.origin);
+  if (refusal?.code === 'issued-elsewhere') return vendorAssumption(refusal);
   if (refusal?.code !== 'stored-elsewhere') return assumption;
   const lines = ['Another system has this value too. Change it there first, then enter the same value here.'];
   return { how: 'enter', keys: [refusal.key], lines };

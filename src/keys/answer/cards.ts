@@ -2,7 +2,7 @@
 
 import { type BotCommand, botCommand, type SuggestedArguments } from '../../core/cards/bot-command.ts';
 import { type Action, type Card, capitalise } from '../../core/cards/card.ts';
-import { creationStep, originLinks, revocationStep } from '../../core/products/replacement.ts';
+import { creationStep, originLinks, revocationAdvice } from '../../core/products/replacement.ts';
 import { listKeys } from '../../core/text.ts';
 import { isStricter, type Location, locationLabels } from '../metadata/locations.ts';
 import { describeRecipe, type Recipe } from '../values/generate.ts';
@@ -246,12 +246,13 @@ function stepsFor({
   reason,
   appearance,
   origin,
+  oldValue,
   objections: [first],
 }: KeyAnswer): readonly string[] {
   if (how === 'setting') return ['To change it, enter a new value.'];
   if (['broke-app', 'unreadable'].includes(reason.kind)) return [describeKeyReason({ key, ...reason })];
   if (origin !== undefined || first?.refusal?.code === 'issued-elsewhere')
-    return [creationStep(origin ?? {}), '2. Enter it here.', revocationStep];
+    return [creationStep(origin ?? {}), '2. Enter it here.', `3. ${revocationAdvice(oldValue)}`];
   return stepsByKind(key, ['recorded', 'database'].includes(reason.kind) ? appearance : reason);
 }
 

@@ -2,6 +2,7 @@
 
 import type { KeyName } from '../../core/names/names.ts';
 import type { IssuerEntry } from '../../core/ports/issuers.ts';
+import type { OldValue } from '../../core/products/replacement.ts';
 import type { Location, StoredLocation } from '../metadata/locations.ts';
 import type { Refusal } from '../refusals/refusal.ts';
 import type { RecognisedKey } from '../selection/recognise.ts';
@@ -27,6 +28,7 @@ export interface KnownFacts extends Partial<RecognisedKey> {
   /** `no-data`: no stored data depends on it. `any-value`: its app also accepts any new value. */
   readonly confirmed?: 'no-data' | 'any-value' | undefined;
   readonly renewalUrl?: string | undefined;
+  readonly oldValue?: OldValue | undefined;
   /** Set if the request chooses a format, so that the recorded one isn't needed. */
   readonly hasFormat?: boolean | undefined;
 

@@ -111,7 +111,7 @@ const protections = {
       const refusal: Refusal =
         location === 'shared' && origin?.issuer === undefined
           ? { code: 'stored-elsewhere', target, key }
-          : { code: 'issued-elsewhere', target, key, origin };
+          : { code: 'issued-elsewhere', target, key, origin, oldValue: facts.oldValue };
       return { how: 'enter', reason: { kind: 'recorded' }, refusal };
     },
   },
@@ -359,6 +359,7 @@ function suspectVendor(facts: KnownFacts): Finding {
     target,
     key,
     origin: originOf(facts),
+    oldValue: facts.oldValue,
     isUnconfirmed: true,
   } as const;
   return { how: 'enter', reason: appearanceOf(facts), refusal };

@@ -8,7 +8,7 @@ import { formatObjectName } from '../../core/names/names.ts';
 import { activeUserField, describeGenerated } from '../../core/ports/secret-sync.ts';
 import { describeMaxVersions } from '../../core/ports/vault.ts';
 import { reconcilerOf } from '../../core/ports/workloads.ts';
-import { creationStep, originLinks, revocationStep } from '../../core/products/replacement.ts';
+import { creationStep, originLinks, revocationAdvice } from '../../core/products/replacement.ts';
 import { describeReason, type Reason } from '../../core/reasons/reason.ts';
 import { describeSkipCause } from '../../core/reasons/skips.ts';
 import { describeBlocker, describeBlockerFix } from '../../core/reasons/update-blockers.ts';
@@ -321,9 +321,12 @@ const texts: { readonly [Code in RefusalCode]: (parameters: RefusalParameters[Co
       : `PostgreSQL would keep the old \`${key}\`, because CloudNativePG doesn’t watch its superuser’s Secret`,
     next: 'In Git, add `cnpg.io/reload: "true"` to spec.target.template.metadata.labels in the ExternalSecret for the Cluster’s superuserSecret. Then try the rotation again.',
   }),
-  'password-read-once': ({ target, key }) => ({
+  'password-read-once': ({ target, key, operator }) => ({
     problem: `the database only reads \`${key}\` during its initial setup, so it would ignore a new value`,
-    next: say`Change it in the database first, then enter the new value: ${suggest('secret set', { target, properties: [key] })}. If mariadb-operator 26.6 or later manages this password, you only need to enter the new value. With CloudNativePG, ${commandExample('secret adopt')} makes it rotatable.`,
+    next:
+      operator === 'CloudNativePG'
+        ? say`To let CloudNativePG set it, run ${suggest('secret adopt', { target, property: key })}. Or change it in the database first, then enter the new value: ${suggest('secret set', { target, properties: [key] })}.`
+        : say`Change it in the database first, then enter the new value: ${suggest('secret set', { target, properties: [key] })}.${operator === 'mariadb-operator' ? ' If mariadb-operator 26.6 or later manages this password, you only need to enter the new value.' : ''}`,
   }),
   'password-may-be-read-once': ({ key }) => ({
     problem: `Chatelaine can’t list CloudNativePG Clusters, so it can’t tell whether a database only reads \`${key}\` during its initial setup`,
@@ -443,13 +446,14 @@ function describeIssued({
   target,
   key,
   origin,
+  oldValue,
   isUnconfirmed,
 }: RefusalParameters['issued-elsewhere']): RefusalText {
   const isGuess = origin !== undefined && isUnconfirmed === true;
   const enter = suggest('secret set', { target, properties: [key] });
   const correct = suggest('secret policy', { target, properties: [key], location: 'vault-only' });
   const steps = origin
-    ? say`${creationStep(origin)}\n2. Enter it: ${enter}.\n${revocationStep}`
+    ? say`${creationStep(origin)}\n2. Enter it: ${enter}.\n3. ${revocationAdvice(oldValue)}`
     : say`Get a new value from the vendor, then enter it: ${enter}.`;
   return {
     problem: `\`${key}\` can’t be rotated automatically`,

@@ -10,7 +10,7 @@ import type { DatabaseUser } from '../../core/ports/databases.ts';
 import type { Decoding, GeneratedValue } from '../../core/ports/secret-sync.ts';
 import type { SecretMetadata } from '../../core/ports/vault.ts';
 import type { RestartDenial, WorkloadKind } from '../../core/ports/workloads.ts';
-import type { ValueOrigin } from '../../core/products/replacement.ts';
+import type { OldValue, ValueOrigin } from '../../core/products/replacement.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import type { UpdateBlocker } from '../../core/reasons/update-blockers.ts';
 
@@ -105,6 +105,7 @@ export interface RefusalParameters {
   'stored-elsewhere': OfKey;
   'issued-elsewhere': OfKey & {
     readonly origin?: ValueOrigin | undefined;
+    readonly oldValue?: OldValue | undefined;
     /** Set if only the key's name says so, and not its location. */
     readonly isUnconfirmed?: boolean;
   };
@@ -150,7 +151,7 @@ export interface RefusalParameters {
   'operator-failing': { readonly user: DatabaseUser; readonly problem: Reason };
   'superuser-password': OfKey;
   'superuser-unwatched': OfKey & { readonly isUnconfirmed?: true };
-  'password-read-once': OfKey;
+  'password-read-once': OfKey & { readonly operator?: 'CloudNativePG' | 'mariadb-operator' | undefined };
   'password-may-be-read-once': OfKey;
   'password-has-quote': OfKey;
   'reader-failing': OfReader;

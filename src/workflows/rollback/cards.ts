@@ -131,12 +131,10 @@ function describeOutage(item: RollbackItem, status: OperationStatus): readonly s
 }
 
 function describeDowntime(item: RollbackItem): string {
-  const { noticedAt, failedAt = noticedAt } = item;
   const ms = failedForMs(item);
   if (ms === undefined) return '';
-  // If no pod showed when it failed, the time counts from when the bot noticed.
-  const [bound, round] = failedAt < noticedAt ? ['about', Math.round] : ['at least', Math.floor];
-  return ` for ${bound} ${describeDuration(Math.max(1, round(ms / 1000)) * 1000)}`;
+  // The time counts from the new pod's failure, but the old pod may have stopped long before, as with `Recreate`.
+  return ` for at least ${describeDuration(Math.max(1, Math.floor(ms / 1000)) * 1000)}`;
 }
 
 /** For a card whose title doesn't name the broken workloads. */

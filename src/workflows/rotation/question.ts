@@ -49,7 +49,7 @@ export async function askAboutKeys(
     const card = errorCard(error, undefined, `${target} was not rotated`);
     return {
       card: { ...card, state: 'warning', actions: [enterValueAction(named), otherAction(named)] },
-      assumption: vendorAssumption(error.refusal.key, error.refusal.origin),
+      assumption: vendorAssumption(error.refusal),
       facts,
     };
   }

@@ -52,6 +52,14 @@ test('a script without --own-login writes nothing, and exits with 1', async () =
   expect(methods.filter((each) => each !== 'GET')).toEqual([]);
 });
 
+test('--no-rollback is only explained if the leak wasn’t recorded', async () => {
+  const { run, change } = await open();
+  const advice = 'Until the leak is recorded';
+  expect((await run(`secret leaked ${app} api-key --confirm`)).text).toContain(advice);
+  expect((await change('secret leaked media/missing')).text).toContain(advice);
+  expect((await change(`secret leaked ${app} api-key`)).text).not.toContain(advice);
+});
+
 test('the next step has --no-rollback, until a bot is installed and honours the record', async () => {
   const { world, run, change, installBot } = await open();
   await change(`secret leaked ${app} api-key`);

@@ -466,6 +466,25 @@ test('entering: set hides a token that is pasted too early, and says to revoke t
   expect(text).toMatch(/wasn’t shown or used.*✓ Set.*then revoke the old one/s);
 });
 
+test.each([
+  ['network/external-dns api-token', 'a likely vendor'],
+  ['media/plex claim-token', 'a recorded vendor'],
+])(
+  'entering: rotate %s, of %s, doesn’t say to keep or revoke a value that is marked as revoked',
+  async (key) => {
+    const { run } = await open();
+    await run(`secret leaked ${key}`);
+    expect((await run(`secret rotate ${key}`, { types: [''] })).text).toContain(
+      'has leaked, so revoke it there now',
+    );
+    const marked = await run(`secret mark-revoked ${key}`);
+    expect(marked.writes, marked.text).not.toEqual([]);
+    const { text } = await run(`secret rotate ${key}`, { types: ['y', 'from-the-vendor'] });
+    expect(text).toMatch(/already marked as revoked.*Version \d is/s);
+    expect(text).not.toMatch(/Keep the old|revoke the old/);
+  },
+);
+
 test('entering: rotate asks for a value that comes from elsewhere', async () => {
   const { run, annotate, value } = await open();
   await annotate(app, { 'chatelaine-locations': 'api-key=shared' });

@@ -60,6 +60,8 @@ export function federateDatabases(members: Members): Databases {
         ...(union('unwatched').length > 0 && { unwatched: union('unwatched') }),
         ...(union('mayBeUnwatched').length > 0 && { mayBeUnwatched: union('mayBeUnwatched') }),
         ...(union('inLikelyChart').length > 0 && { inLikelyChart: union('inLikelyChart') }),
+        ...(union('adoptable').length > 0 && { adoptable: union('adoptable') }),
+        ...(union('ofMariadbOperator').length > 0 && { ofMariadbOperator: union('ofMariadbOperator') }),
         readOnce: union('readOnce'),
         mayBeReadOnce: union('mayBeReadOnce'),
       };

@@ -54,5 +54,7 @@ async function findVendorKeys(
   if (replyTo['prompts'] === undefined || before === 0) return [];
   const [metadata, tree] = await Promise.all([vault.metadata(path, call), readKeyTree(vault, path, call)]);
   const keys = properties.flatMap(({ name }) => (hasKey(tree, name) && !issued.includes(name) ? name : []));
-  return answersAt(context, { target, path, metadata, tree }, keys).flatMap((each) => vendorOf(each) ?? []);
+  return answersAt(context, { target, path, metadata, tree }, keys)
+    .filter(({ oldValue }) => oldValue !== 'revoked')
+    .flatMap((each) => vendorOf(each) ?? []);
 }

@@ -555,6 +555,23 @@ describe('a password that only initializes a database', () => {
     expect(await found({ bootstrap })).toEqual(['db-password']);
     expect(await found({ bootstrap, managed: { roles } })).toEqual([]);
   });
+
+  test('names the operator that could set it', async () => {
+    const find = (world: World) => {
+      const { databases, change } = startWorld({
+        ...world,
+        data: { password: '{{ index . "db-password" }}' },
+      });
+      return databases.passwordsSetAtStart(change, call());
+    };
+    const Cluster = { metadata, spec: { bootstrap: { initdb: { owner: 'paperless', secret } } } };
+    expect((await find({ objects: { Cluster } })).adoptable).toEqual(['db-password']);
+    const env = [
+      { name: 'MARIADB_ROOT_PASSWORD', valueFrom: { secretKeyRef: { ...secret, key: 'password' } } },
+    ];
+    const operated = { ...server({ env }), controller: 'MariaDB main' };
+    expect((await find({ workloads: [operated] })).ofMariadbOperator).toEqual(['db-password']);
+  });
 });
 
 test.each([

@@ -204,6 +204,23 @@ describe('secret rotate', () => {
     expect(wordsOf(again)).toContain('Change it in the database first');
   });
 
+  test.each([
+    ['none', undefined],
+    ['adoptable', 'secret adopt'],
+    ['ofMariadbOperator', 'mariadb-operator'],
+  ])('only mentions the operator of such a password (%s)', async (group, hint) => {
+    const harness = openHarness();
+    const find = harness.cluster.passwordsSetAtStart.bind(harness.cluster);
+    harness.cluster.passwordsSetAtStart = async (...request) => ({
+      ...(await find(...request)),
+      readOnce: ['token'],
+      [group]: ['token'],
+    });
+    const words = wordsOf(await harness.ask('secret rotate media/sonarr token'));
+    expect(words).toContain('in the database first');
+    expect(words.match(/secret adopt|mariadb-operator/g)?.join()).toBe(hint);
+  });
+
   test('refuses a password that a server reads only at creation, even if an operator sets it for another user', async () => {
     const harness = openHarness();
     const names = { namespace: 'media' as Namespace, name: 'sonarr' as ResourceName };

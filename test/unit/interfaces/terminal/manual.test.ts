@@ -52,6 +52,7 @@ test.each([
   ['teammates', '## Give a teammate a namespace'],
   ['setting', '## Change a setting'],
   ['one-time', '## Enable the one-time page'],
+  ['approve', '## Approving a pull request'],
   ['branch protection', '## Branch protection'],
 ])('finds “%s” in a heading', (word, heading) => {
   expect(lookUpManual(root, commands, [word])?.split('\n')[0]).toBe(heading);

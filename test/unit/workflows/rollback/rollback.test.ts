@@ -110,7 +110,7 @@ describe('a rotation that breaks a healthy app', () => {
     const { operationCard, facts } = await answer(harness, rotate);
     expect(operationCard).toMatchObject({ state: 'warning', title: rolledBack });
     expect(wordsOf(operationCard!)).toMatch(
-      /It was down for about \d+.* crashed with exit code 1.*healthy again/s,
+      /It was down for at least \d+.* crashed with exit code 1.*healthy again/s,
     );
     expect(harness.messages).toHaveLength(1);
     expect(harness.messages.flat().map(({ state }) => state)).not.toContain('success');

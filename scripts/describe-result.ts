@@ -140,6 +140,7 @@ With \`--dry-run\`, every command that changes something returns \`plan\`. The s
 | \`secret new\`, \`secret remove\`, \`secret adopt\` | \`pullRequest\` |
 | \`secret revoke\` | \`secret\`, \`externalSecrets\`, \`workloads\`, \`credentials\`. A rotation, an undo and \`secret status\` also have \`credentials\` if an issuer manages the key. |
 | \`secret todo\`, \`secret revoked\`, \`secret dismiss\` | \`todo\`. During an outage, \`secret todo\` also has \`outages\`. |
+| \`secret status\` or \`secret todo\` while a pull request is waiting | \`pullRequests\`. If the secret doesn't exist yet, \`secret status\` still fails. |
 | \`secret list --overdue\` | \`overdue\` |
 | \`vault status\` | \`vault\`, \`freezes\` |
 | \`doctor\` | \`findings\` |

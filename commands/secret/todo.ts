@@ -6,6 +6,7 @@ import { formatWorkload } from '../../src/changes/delivery/state.ts';
 import { botCommand } from '../../src/core/cards/bot-command.ts';
 import type { Card, Text } from '../../src/core/cards/card.ts';
 import { closeSurvey, type WorkSurvey } from '../../src/core/evidence.ts';
+import { locateName, noFocus, qualifiedNamespace } from '../../src/core/names/locate.ts';
 import { staleCacheLines } from '../../src/core/ports/cluster.ts';
 import { count, nameOrCount, plural } from '../../src/core/text.ts';
 import { unsupportedPathLines, unsupportedPathsOf } from '../../src/engine/permissions/unsupported-paths.ts';
@@ -14,6 +15,11 @@ import { uncheckedSources } from '../../src/interfaces/dispatcher/facts/queries.
 import { freshnessLines, gapLines } from '../../src/keys/catalog/catalog.ts';
 import { joinCoverage } from '../../src/keys/catalog/read-cache.ts';
 import { freezeLines } from '../../src/workflows/freeze/status-lines.ts';
+import {
+  findWaitingPullRequests,
+  pullRequestFacts,
+  withPullRequests,
+} from '../../src/workflows/proposals/waiting.ts';
 import { itemsWithButtons, mayWorkOn, nextActions } from '../../src/workflows/todo/actions.ts';
 import {
   appNotes,
@@ -96,6 +102,20 @@ export const todo = defineCommand({
       dismissed || ![undefined, 'leaked'].includes(kind)
         ? { items: [], gaps: [] }
         : await readVisibleObjectWork(context, context.call, scopes);
+    const pullRequests =
+      dismissed || kind
+        ? { found: [] }
+        : await findWaitingPullRequests(context, ({ progress, object: { namespace, name } }) =>
+            mounts.some(({ includes }) =>
+              includes({
+                namespace: qualifiedNamespace({
+                  cluster: locateName(noFocus, progress.target).cluster,
+                  namespace,
+                }),
+                name,
+              }),
+            ),
+          );
     const items = joinWork([...lists.map((each) => each.items), objects.items]);
     const coverage = joinCoverage(lists.map(({ catalog }) => catalog));
     const gaps = [
@@ -116,13 +136,17 @@ export const todo = defineCommand({
       ? { state: 'info', title: count(items.length, 'dismissed item'), lines: workLines(found, now) }
       : withOutages(await openCard(context, { found, checked: all, gaps }, lists, namespace), outages);
     return {
-      card: {
-        ...card,
-        lines: [...(card.lines ?? []), ...gaps, ...unsupportedPathLines(unsupported)],
-        details: freshnessLines(coverage),
-      },
+      card: withPullRequests(
+        {
+          ...card,
+          lines: [...(card.lines ?? []), ...gaps, ...unsupportedPathLines(unsupported)],
+          details: freshnessLines(coverage),
+        },
+        pullRequests,
+      ),
       facts: () => ({
         todo: withAllSteps(items).map(workFacts),
+        ...pullRequestFacts(pullRequests),
         ...outdatedFacts(lists),
         ...outageFacts(outages),
         unchecked: uncheckedSources(cluster, {

@@ -11,6 +11,11 @@ import { secretTarget } from '../../../src/interfaces/dispatcher/arguments/schem
 import { commandPart, defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { uncheckedLines } from '../../../src/interfaces/dispatcher/signed-state.ts';
 import { secretsAwaitingValues } from '../../../src/workflows/proposals/stored-proposals.ts';
+import {
+  findWaitingPullRequests,
+  pullRequestFacts,
+  withPullRequests,
+} from '../../../src/workflows/proposals/waiting.ts';
 import { readHealth } from '../../../src/workflows/todo/health.ts';
 import { readWorkOn } from '../../../src/workflows/todo/open-work.ts';
 import { workFacts } from '../../../src/workflows/todo/wording.ts';
@@ -22,6 +27,7 @@ import { takeInventory } from './inventory.ts';
 import { readLastCopies, withLastCopies } from './last-copies.ts';
 import { loginHolders, loginTestFacts } from './logins.ts';
 import { reportOutages } from './outages.ts';
+import { proposedStatus } from './proposed.ts';
 import { readDynamicRole, readPath, readStaticRole } from './reads.ts';
 import { unmetHolders, withStuckPods, withUnmet } from './references.ts';
 import { issuerFacts, whileBeingChecked, withWork } from './work.ts';
@@ -66,7 +72,7 @@ export const status = defineCommand({
         context,
         target,
         await withStuckPods(context, target, found.error),
-      );
+      ).catch((error: unknown) => proposedStatus(context, target, error));
     if ('certificate' in found) {
       const { certificate } = found;
       return {
@@ -80,11 +86,12 @@ export const status = defineCommand({
       if (isKnownError(error)) return undefined;
       throw error;
     });
-    const [health, copies, work, elsewhere, ...paths] = await Promise.all([
+    const [health, copies, work, elsewhere, pullRequests, ...paths] = await Promise.all([
       readHealth(context),
       readLastCopies(context, visibleSecret(context, secret).readers),
       readWorkOn(context, secret),
       readCausesElsewhere(context, secret),
+      findWaitingPullRequests(context, ({ progress }) => progress.target === secret.name),
       ...secret.paths.map((path) => readPath(context, secret, path)),
       ...secret.staticRoles.map((role) => readStaticRole(context, role, activeUser)),
       ...secret.dynamicRoles.map((role) => readDynamicRole(context, secret, role)),
@@ -124,7 +131,10 @@ export const status = defineCommand({
     return {
       card: withLastCopies(
         withNeutralDoubts(
-          withWork(context, secret, { ...card, lines }, { ...work, elsewhere }),
+          withPullRequests(
+            withWork(context, secret, { ...card, lines }, { ...work, elsewhere }),
+            pullRequests,
+          ),
           inventory.others,
         ),
         secret.name,
@@ -134,6 +144,7 @@ export const status = defineCommand({
       facts: () => ({
         upToDate: card.state === 'success' && copies.length === 0,
         todo: work.open.map(workFacts),
+        ...pullRequestFacts(pullRequests),
         ...issuerFacts(context, secret, work),
         ...loginTestFacts(context, work),
         ...statusFacts(context, secret, paths, inventory),

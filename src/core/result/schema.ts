@@ -460,6 +460,14 @@ export const CommandResult = z.strictObject({
     .strictObject({ number: integer('Number of the pull request'), url: text('URL of the pull request') })
     .optional()
     .describe('The pull request that the command opened'),
+  pullRequests: listOf('The pull requests that are still waiting, in `status` and `todo`', {
+    number: integer('Number of the pull request'),
+    url: text('URL of the pull request'),
+    target: text('The secret that it changes'),
+    waitsFor: z
+      .enum(['approval', 'merge', 'values', 'attention'])
+      .describe('What it needs next. With `values` or `attention`, it is already merged'),
+  }).optional(),
   overdue: listOf('Overdue rotations, with the most overdue first', {
     path: text(
       'Vault path. For a KV secret, the path is relative to the mount. For a database role, it is the path of the role’s credentials',

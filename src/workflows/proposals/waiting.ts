@@ -1,0 +1,86 @@
+/** Shows the pull requests that are still waiting, in `status` and on the to-do list. */
+
+import type { Call } from '../../core/async/call.ts';
+import { attempt } from '../../core/async/interruption.ts';
+import type { Card, Link } from '../../core/cards/card.ts';
+import type { Actor } from '../../core/names/names.ts';
+import type { ResultEntry, ResultFacts } from '../../core/result/schema.ts';
+import type { View } from '../../engine/operation.ts';
+import { changeWords, type ProposalRecord, proposalSubject } from './proposal.ts';
+import type { ProposalServices } from './services.ts';
+import { scanProposals } from './stored-proposals.ts';
+import { visibleProposals } from './views.ts';
+
+interface Viewer extends View {
+  readonly actor: Actor;
+  readonly call: Call;
+  readonly gitops?: Pick<ProposalServices, 'proposals'> | undefined;
+  readonly noSigningKey?: unknown;
+}
+
+export interface WaitingPullRequests {
+  readonly found: readonly (ResultEntry<'pullRequests'> & { readonly change: string })[];
+  /** Why they couldn't be listed. */
+  readonly problem?: string;
+}
+
+/** Lists the wanted pull requests that the actor may see. The records' targets include their cluster. */
+export async function findWaitingPullRequests(
+  viewer: Viewer,
+  isWanted: (record: ProposalRecord) => boolean,
+): Promise<WaitingPullRequests> {
+  const { actor, call, gitops, noSigningKey } = viewer;
+  return attempt(call, async (): Promise<WaitingPullRequests> => {
+    const { readable } = await scanProposals(noSigningKey === undefined ? gitops : undefined, call);
+    const found = visibleProposals(viewer, actor, readable).filter(isWanted).flatMap(pullRequestOf);
+    return { found: found.toSorted((a, b) => a.number - b.number) };
+  }).recover(({ problem }) => ({ found: [], problem }));
+}
+
+function pullRequestOf({ progress, merged }: ProposalRecord): WaitingPullRequests['found'] {
+  const { proposal, target, approval, closed } = progress;
+  if (proposal === undefined || closed === true) return [];
+  const isApproved = approval?.state === 'done' || approval?.state === 'skipped';
+  const beforeMerge = isApproved ? 'merge' : 'approval';
+  const afterMerge = merged === undefined ? 'attention' : 'values';
+  const waitsFor = progress.merged === undefined ? beforeMerge : afterMerge;
+  return [
+    { ...proposal, target, waitsFor, change: `${changeWords[progress.change]} ${proposalSubject(progress)}` },
+  ];
+}
+
+const states: Readonly<Record<ResultEntry<'pullRequests'>['waitsFor'], string>> = {
+  approval: 'is waiting for approval',
+  merge: 'is ready to merge',
+  values: 'is merged, and is waiting for a value',
+  attention: 'is merged, but is on hold',
+};
+
+/** Each has a button, and a message has room for ten. */
+const maxShown = 5;
+
+/** Leaves the card's state as it is, because exit codes follow that. */
+export function withPullRequests(card: Card, { found, problem }: WaitingPullRequests): Card {
+  const shown = found.slice(0, maxShown);
+  const more = found.length - shown.length;
+  const lines = [
+    ...shown.map(
+      ({ number, change, waitsFor }) => `Pull request #${number} to ${change} ${states[waitsFor]}.`,
+    ),
+    ...(more > 0 ? [`And ${more} more.`] : []),
+  ];
+  const links = shown.map(({ number, url }): Link => ({ label: `Open pull request #${number}`, url }));
+  return {
+    ...card,
+    ...(shown.length > 0 && {
+      lines: [...(card.lines ?? []), ...lines],
+      links: [...(card.links ?? []), ...links],
+    }),
+    ...(problem && { details: [...(card.details ?? []), `Couldn’t check the pull requests: ${problem}.`] }),
+  };
+}
+
+export function pullRequestFacts({ found }: WaitingPullRequests): ResultFacts {
+  const pullRequests = found.map(({ number, url, target, waitsFor }) => ({ number, url, target, waitsFor }));
+  return found.length === 0 ? {} : { pullRequests };
+}

@@ -57,7 +57,7 @@ const rows: Readonly<Record<WorkKind, readonly Row[]>> = {
   revocation: [['A vendor’s token was replaced, but not revoked.', 'You run `/secret mark-revoked`.']],
   undelivered: [
     [
-      'The bot’s last write isn’t verified, or a sync found that an app fails with [someone else’s](history.md#after-a-typo-in-vault).',
+      'The bot’s last write isn’t verified, an ExternalSecret doesn’t read [a merged key](creating-secrets.md#troubleshooting), or a sync found that an app fails with [someone else’s](history.md#after-a-typo-in-vault).',
       '`/secret sync` verifies it. If only you can tell that the app has dropped the old value, run `/secret mark-revoked`.',
     ],
   ],

@@ -419,12 +419,13 @@ function preventsSync({ facts, missing, lost }: PathStatus): boolean {
   return facts.errorCode === 'vault-missing' || missing.length > 0 || (lost?.lines.length ?? 0) > 0;
 }
 
-function syncActions(target: string, { outcome }: Verdict, unmet: Inventory): readonly Action[] {
+function syncActions(target: string, { outcome, open }: Verdict, unmet: Inventory): readonly Action[] {
   const isFutile = unmet.some(
     (each) =>
       causeOf(each) !== 'not-synced' && each.reason?.code !== 'mount-pending' && !isGuessedGap(each.reason),
   );
-  if (outcome === 'success' || isFutile) return [];
+  if (outcome === 'success' || isFutile || open.some(({ reason }) => reason?.code === 'added-key-unread'))
+    return [];
   const command = botCommand('secret sync', { target });
   return [{ label: 'Sync', command, ...(outcome === 'incomplete' && { style: 'primary' as const }) }];
 }

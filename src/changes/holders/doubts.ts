@@ -14,6 +14,7 @@ import { findAmbiguousPaths, findUnverifiedAmbiguousPaths } from './ambiguous-pa
 import { findCopiesAfterChange, findLastingCopies } from './copies.ts';
 import { findFirstStartHolders, findUnverifiedFirstStart } from './first-start.ts';
 import { findReplacedHashes, findUnverifiedHashes, type ReplacedKeys } from './hashes.ts';
+import { findUnreadAddedKeys } from './unread-keys.ts';
 
 type Context = Omit<PlanContext, 'settings'>;
 
@@ -62,6 +63,8 @@ const doubts: readonly Doubt[] = [
     ofWrite: () => [],
     afterwards: findUnverifiedParsing,
   },
+  // A write of another key is complete without it. `wasDeliveredToo` keeps its version unverified.
+  { ofWrite: () => [], afterwards: findUnreadAddedKeys },
 ];
 
 function replacedBy({ target, path, keys, existing, metadata }: Write): ReplacedKeys {

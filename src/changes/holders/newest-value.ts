@@ -10,6 +10,7 @@ import {
   writtenTime,
 } from '../../core/ports/vault.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
+import { readAddedKeys } from '../../keys/metadata/added-keys.ts';
 import { hadStaleRead } from '../../keys/metadata/changes.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';
 import { readSeenSecrets } from '../../keys/metadata/seen-secrets.ts';
@@ -83,7 +84,8 @@ function describeVersion(path: VaultPath, metadata: VersionMetadata): NewestVers
     writtenAt: writtenTime(versions.find((each) => each.version === version)) ?? updatedTime,
     isWrittenByBot: record !== undefined,
     isOnlyVersion: version === 1,
-    mark: record?.operation,
+    // A restart for this version may have come before an added key was in the Secret.
+    mark: readAddedKeys(metadata).length === 0 ? record?.operation : undefined,
     ...(hadStaleRead(metadata, version) && { hadStaleRead: true }),
     isProven: readVerifiedVersion(metadata) === version,
     isProvenIn: partlyVerified?.version === version ? partlyVerified.covers : undefined,

@@ -14,6 +14,7 @@ import { findAmbiguousPaths } from '../holders/ambiguous-paths.ts';
 import { findUnconfirmedHashes } from '../holders/hashes.ts';
 import { observeOperators } from '../holders/pending-passwords.ts';
 import { recipientsOfKeys } from '../holders/recipients.ts';
+import { findUnreadAddedKeys } from '../holders/unread-keys.ts';
 import { isSettled, isSuccess } from '../verdict/verdict.ts';
 
 type Progress = Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 'loginChecks' | 'others'>;
@@ -81,6 +82,7 @@ export async function wasDeliveredToo(
   const generated = written.keys.filter((each) => readRecipe(metadata, each) !== undefined);
   const unverifiable = [
     ...findAmbiguousPaths(context, written),
+    ...(await findUnreadAddedKeys(context, written)).filter(({ name }) => name === key),
     ...findUnconfirmedHashes(context, { ...written, keys: generated }),
   ];
   if (unverifiable.length > 0) return false;

@@ -85,6 +85,12 @@ export const referenceReasons = {
       it: `${isGuess ? `may be waiting to mount Secret ${secret}` : `is waiting for Secret ${secret}, which doesn’t exist`}. The ExternalSecret ${target} makes Secret ${similar}. If that is the one, correct the name in Git`,
     }),
   ),
+  /** The object is the key. */
+  'added-key-unread': withParameters(
+    { key: text },
+    () =>
+      'added by a pull request, but the ExternalSecret in the cluster doesn’t read it. Find out why the merged change wasn’t applied, and then sync the secret. If you no longer need the value, remove it from Vault',
+  ),
   'template-ignores-values': {
     it: 'has a template that uses none of the keys that it reads, so no value from Vault reaches its Secret. If a Helm chart renders it, escape the template’s braces',
   },

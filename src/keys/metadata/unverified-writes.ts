@@ -1,6 +1,7 @@
 /** Works out from a path's metadata which keys the bot has written since the last verified version. */
 
 import { KeyName } from '../../core/names/names.ts';
+import { readAddedKeys } from './added-keys.ts';
 import { readChanges } from './changes.ts';
 import { readRotationTimes } from './dates.ts';
 import { decodedOnce } from './decoded-once.ts';
@@ -61,7 +62,9 @@ const decodePendingKeys = decodedOnce((custom, currentVersion: number): readonly
   const dated = [...readRotationTimes(metadata).keys()].flatMap((name) => KeyName.safeParse(name).data ?? []);
   // Only the changes name the keys of a write whose response was lost. A restore names every key, changed or not.
   const changes = [...readChanges(metadata)].filter(([, { restores }]) => restores === undefined);
-  return [...new Set([...dated, ...changes.flatMap(([, { keys }]) => keys)])].filter((key) => {
+  const added = readAddedKeys(metadata).map(({ key }) => key);
+  return [...new Set([...dated, ...added, ...changes.flatMap(([, { keys }]) => keys)])].filter((key) => {
+    if (added.includes(key)) return true;
     const delivered = readDeliveredVersion(metadata, key);
     if ((versionsThatWrote(metadata, key).at(-1) ?? 0) > delivered) return true;
     if (changes.some(([version, { keys }]) => version > delivered && keys.includes(key))) return true;

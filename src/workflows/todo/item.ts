@@ -88,6 +88,8 @@ export interface WorkFinding
   readonly isRetry?: boolean;
   /** Set if the version made a workload fail, so that a sync only helps once that has recovered. */
   readonly needsUndo?: boolean;
+  /** The keys that a pull request has added, and that their ExternalSecret doesn't fetch. */
+  readonly unreadKeys?: readonly string[];
   /** Set if an operation is still delivering the version. */
   readonly isBeingChecked?: boolean;
   /** Set if the step was deferred. Until `withStep`, `next` is a placeholder, and the fields that explain it are unset. */

@@ -9,7 +9,7 @@ import { sentence, type Text } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import { describeExpiryDate } from '../../core/expiry-date.ts';
 import { untilSeenToWork } from '../../core/products/replacement.ts';
-import { listKeys } from '../../core/text.ts';
+import { listKeys, plural } from '../../core/text.ts';
 import { describeMissingStore, missingStoreAdvice } from '../../engine/permissions/visible-secrets.ts';
 import type { KeyWork } from '../../keys/state/open-work.ts';
 import {
@@ -140,6 +140,8 @@ const rows = {
           botCommand('secret sync', { target }),
           ' instead.',
         ];
+      if (item.unreadKeys && !isBeingChecked)
+        return `A pull request added ${listKeys(item.unreadKeys)} to ${what}, but its ExternalSecret in the cluster doesn’t read ${plural(item.unreadKeys.length, 'it', 'them')}. Find out why the merged change wasn’t applied, and then sync the secret.`;
       return isBeingChecked
         ? `Version ${version} of ${what} is still being checked.`
         : `Sync ${what}: the delivery of v${version} hasn’t been verified.`;

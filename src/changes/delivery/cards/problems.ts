@@ -6,7 +6,7 @@ import { withSubject } from '../../../core/reasons/phrase.ts';
 import { isPodReason } from '../../../core/reasons/pods.ts';
 import { describeReason, phraseOf, reasonOf } from '../../../core/reasons/reason.ts';
 import { isWorkloadDoubt } from '../../../core/reasons/workloads.ts';
-import { nameOrCount, plural } from '../../../core/text.ts';
+import { listKeys, nameOrCount, plural } from '../../../core/text.ts';
 import type { Inventory } from '../../verdict/inventory.ts';
 import { nameHolders, reasonsOf } from '../../verdict/inventory-cards.ts';
 import { verdictOf } from '../../verdict/verdict.ts';
@@ -68,6 +68,11 @@ function findOtherProblem(open: Inventory, value: string): DeliveryProblem | und
   if (open.length === 0) return undefined;
   const stale = open.filter(({ state }) => state === 'stale');
   const problem = { why: reasonsOf(open).join(' '), isAboutOthers: true } as const;
+  const unread = open.filter(({ reason }) => reason?.code === 'added-key-unread');
+  if (unread.length > 0) {
+    const keys = listKeys(unread.map(({ name }) => name));
+    return { ...problem, title: `${keys} ${plural(unread.length, 'hasn’t', 'haven’t')} been delivered` };
+  }
   if (stale.length > 0)
     return {
       ...problem,

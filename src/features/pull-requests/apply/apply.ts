@@ -32,6 +32,7 @@ import { applyCard } from './cards.ts';
 import { deployCommit } from './deploy-commit.ts';
 import { verifyInOtherClusters } from './live/other-clusters.ts';
 import { waitForObject } from './live/wait.ts';
+import { recordAddedKeys, settleAddedKeys } from './record-added.ts';
 import { softDelete } from './soft-delete.ts';
 import { checkWithdrawn, saveWithdrawal, wasWithdrawn } from './withdrawal.ts';
 import { recordApproved, writeApproved } from './write-values.ts';
@@ -58,10 +59,10 @@ export function applyOperation({ random, gitops }: OperationSources): Delivering
       progress.proposal === undefined ? [] : [replyFor(actor, card)],
     steps: [
       { name: 'write', run: (context) => writeApproved(context, random) },
-      { name: 'record', run: recordApproved },
+      { name: 'record', run: (context) => recordApproved(context).then(() => recordAddedKeys(context)) },
       { name: 'apply', run: deployCommit },
       { name: 'see', run: (context) => verifyChange(context, gitops) },
-      { name: 'end', run: (context) => finishInVault(context, gitops) },
+      { name: 'end', run: (context) => settleAddedKeys(context).then(() => finishInVault(context, gitops)) },
     ],
   });
 }

@@ -187,7 +187,7 @@ describe('a new key for an existing secret', () => {
     harness.flux.outcome = { state: 'suspended', what: 'flux-system/jellyfin' };
     await harness.ask(ask);
     harness.gitHost.merge(1);
-    const written = (): boolean => harness.vault.writes.length === 2;
+    const written = (): boolean => harness.vault.writes.length === 3;
     await harness.follow(written);
     expect(harness.cluster.marks).toEqual([]);
   });

@@ -5,6 +5,8 @@ import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { count, listInProse } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { mountsToSearch } from '../../../src/workflows/rotation/batch/mounts.ts';
+import { selectSecrets } from '../../../src/workflows/rotation/batch/selection.ts';
 import type { LeakScope } from '../../../src/workflows/rotation/leaks/keys.ts';
 import { showAllWork } from '../../../src/workflows/todo/cards.ts';
 import { assertNotFrozen } from './freeze.ts';
@@ -36,6 +38,12 @@ interface CloseRequest extends LeakScope {
 
 const maxListed = 25;
 
+/** Without a preview, a word that selects something keeps its meaning. A repeated command would close another leak. */
+function unknownScopes(context: CommandContext, scopes: LeakScope['scopes']): LeakScope['scopes'] {
+  const { contexts } = mountsToSearch(context, scopes);
+  return scopes.filter((scope) => contexts.every((each) => selectSecrets(each, scope).length === 0));
+}
+
 export async function closeLeaks(
   context: CommandContext,
   { way, scopes, keys, confirm }: CloseRequest,
@@ -48,7 +56,7 @@ export async function closeLeaks(
       activity: `closing the leak in ${listInProse(scopes)}`,
       problem: nothing,
       next: 'The to-do list shows the open leaks.',
-      unknownNames: { words: scopes, form: 'scope' },
+      unknownNames: { words: confirm === true ? unknownScopes(context, scopes) : scopes, form: 'scope' },
     });
   await assertNotFrozen(
     context,

@@ -5,7 +5,7 @@ import { commandExample } from '../../../src/core/cards/message.ts';
 import { everything, FreezeScope, parseScope } from '../../../src/engine/permissions/freeze-scope.ts';
 import { freezeCluster } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
-import { requireForScope, unknownScope } from '../freeze/coverage.ts';
+import { coveredBy, requireForScope, unknownScope } from '../freeze/coverage.ts';
 import { clearedCard, noFreezeCard, thawedCard, unreadableCard } from './cards.ts';
 
 const schema = z.object({
@@ -47,8 +47,13 @@ export const thaw = defineCommand({
     requireForScope(context, 'thaw', scope, typedScope);
     const beforeSave = (): void => context.reviewPlan([{ action: 'thaw', name: scope }]);
     const answer = await freezes.thaw(scope, actor, { ...call, beforeSave }, scope === everything);
-    if (answer.outcome === 'none')
-      return { card: noFreezeCard(context, scope, answer.others), unknownNames: unknownScope(typedScope) };
+    if (answer.outcome === 'none') {
+      const card = noFreezeCard(context, scope, answer.others);
+      // A word that `freeze` takes as it is must not lift another freeze, as a repeated thaw would.
+      const isUnknown =
+        answer.others.length > 0 && scope !== everything && (await coveredBy(scope, context)) === '';
+      return isUnknown ? { card, unknownNames: unknownScope(typedScope) } : { card };
+    }
     if (answer.outcome === 'done')
       return { card: thawedCard(context, answer.thawed, await freezes.readRecent()), outcome: 'warning' };
     if (answer.outcome === 'cleared') return { card: clearedCard(answer.rejected), outcome: 'warning' };

@@ -48,7 +48,7 @@ import { assertNotFrozen, startFreezeCheck } from './freeze-check.ts';
 import { helpCommand, typedCommand } from './help.ts';
 import { isDryRun, readCommandName, storedCommandName } from './plan/flags.ts';
 import { runReviewed, withDryRunButtons } from './plan/review.ts';
-import { withResolvedNames } from './resolve-names.ts';
+import { lookUpByAnyName, withResolvedNames } from './resolve-names.ts';
 import { findEverywhere, secretsEverywhere } from './routing/fleet-secrets.ts';
 import { type BaseContext, contextFor } from './routing/request-views.ts';
 
@@ -92,10 +92,10 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
       parseLine(options, { ...parseOptions, commandNames, actor }, words, isQuoted),
     parseFields: (command, rawArgs, actor) =>
       refuseFormIfForbidden(options, actor, resolveArguments(parseOptions, command, rawArgs, actor)),
-    choices: (request) => findChoices(request, options),
+    choices: (request) =>
+      lookUpByAnyName(options, request, (rawArgs) => findChoices({ ...request, rawArgs }, options)),
     async prepareForm({ command, rawArgs, actor, call }) {
-      const target = typedName(1).safeParse(rawArgs['target']).data;
-      if (target === undefined) return undefined;
+      if (!typedName(1).safeParse(rawArgs['target']).success) return undefined;
       requireSomewhere(options, actor, command.permission);
       const base = {
         ...options,
@@ -104,7 +104,10 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
         requestId: call.requestId,
         replyTo: { surface: actor.surface },
       };
-      return command.prepareForm?.(await contextFor(base, command, { target }), target, rawArgs);
+      return lookUpByAnyName(options, { command, rawArgs, actor }, async (named) => {
+        const target = typedName(1).parse(named['target']);
+        return command.prepareForm?.(await contextFor(base, command, { target }), target, named);
+      });
     },
     secretNamedIn: (text, actor) => findNamedSecret(text, secretsEverywhere(options, actor)),
     linkState: async (linkId, call) => (await options.valueRequests?.stateOf(linkId, call)) ?? 'expired',

@@ -36,6 +36,16 @@ export async function withResolvedNames<Answer extends { readonly unknownNames?:
   return outcome;
 }
 
+/** Like `withResolvedNames`, for a lookup that can only throw about a name, such as one that fills a form. */
+export async function lookUpByAnyName<Found>(
+  home: View,
+  request: Invocation & { readonly actor: Actor },
+  lookUp: (rawArgs: RawArguments) => Promise<Found>,
+): Promise<Found> {
+  const run = async (rawArgs: RawArguments) => ({ found: await lookUp(rawArgs), unknownNames: undefined });
+  return (await withResolvedNames(home, request, run)).found;
+}
+
 const maxNamed = 5;
 
 function resolve(

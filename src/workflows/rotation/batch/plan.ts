@@ -21,7 +21,7 @@ import { splitByIssuer } from '../../../keys/selection/issuer-entries.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { hasNamesake, nameKeyIn } from '../../../keys/selection/sources.ts';
 import { findReplaceable } from '../kinds/kv-eligibility.ts';
-import { assertKeysFound, limitToKeys, unknownWordError } from '../leaks/keys.ts';
+import { assertKeysFound, findWiderKeys, limitToKeys, unknownWordError } from '../leaks/keys.ts';
 import { findLaterRestarts } from '../leaks/later-restarts.ts';
 import { findUnmanagedValues, type UnmanagedValues } from '../leaks/scope.ts';
 import { passwordLabel } from './cards.ts';
@@ -118,12 +118,13 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
   const parts = ordered.flatMap(({ rotation, work }) =>
     rotation && work ? { ...work, target: rotation.target, view: rotation.view } : [],
   );
+  const widerKeys = request.keys && (await findWiderKeys(context, scopes, request.keys));
   return {
     state,
     parts,
     manual,
     ...leakedValues(plans, manual, unmanaged),
-    widerNames: request.keys === undefined ? noteWiderReadings(context, scopes) : [],
+    widerNames: noteWiderReadings(context, scopes, widerKeys),
     leakedKeys: request.keys && selections.flatMap(leakedKeysIn),
     olderWorkloads: plans.flatMap((each) => each.olderWorkloads ?? []),
     unknownFormats: plans.flatMap((each) => each.unknownFormats ?? []),

@@ -69,14 +69,21 @@ export function emptyScopeError(scope: FreezeScope): ChatelaineError {
   });
 }
 
+export interface WiderReading {
+  /** The full name that would cover what is omitted. */
+  readonly name: FreezeScope;
+  /** Paths with their mounts, and database roles. */
+  readonly omitted: readonly string[];
+}
+
 /**
  * A word that selects something keeps that meaning, although it may also name more, as `wiki` does if it is both a path
- * and a secret with a second path. Notes what the scopes leave out, and returns the full names that would cover it.
+ * and a secret with a second path.
  */
-export function noteWiderReadings(
+export function findWiderReadings(
   context: RequestContext,
   scopes: readonly FreezeScope[],
-): readonly string[] {
+): readonly WiderReading[] {
   const { fleet, actor } = context;
   const views = mountViews(fleet).filter(({ cluster }) => cluster.health().ready);
   const readings = scopes
@@ -95,9 +102,19 @@ export function noteWiderReadings(
   );
   return readings.flatMap(({ name, values }) => {
     const omitted = [...values].filter((each) => !covered.has(each));
-    for (const each of omitted) context.addNote?.('wider-reading', `${each} (in ${name})`);
-    return omitted.length > 0 ? name : [];
+    return omitted.length > 0 ? { name: name as FreezeScope, omitted } : [];
   });
+}
+
+/** Tells the requester what the scopes leave out, and returns the full names that would cover it. */
+export function noteWiderReadings(
+  context: RequestContext,
+  scopes: readonly FreezeScope[],
+  readings: readonly WiderReading[] = findWiderReadings(context, scopes),
+): readonly string[] {
+  for (const { name, omitted } of readings)
+    for (const each of omitted) context.addNote?.('wider-reading', `${each} (in ${name})`);
+  return readings.map(({ name }) => name);
 }
 
 /** Compiles a scope without its cluster. `production:` is everything in that cluster. */

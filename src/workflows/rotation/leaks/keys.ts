@@ -10,6 +10,7 @@ import {
   fallBackOn,
 } from '../../../core/errors.ts';
 import { KeyName, Namespace, type VaultPath } from '../../../core/names/names.ts';
+import { credentialsPath } from '../../../core/ports/vault.ts';
 import { listKeys } from '../../../core/text.ts';
 import { isPasswordLike } from '../../../core/value-shapes.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
@@ -22,7 +23,7 @@ import { issuerEntriesAt, keysOfEntry, type WorkerPort } from '../../../keys/sel
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { type MountSelection, selectInMount } from '../batch/mount-selection.ts';
 import { mountsToSearch } from '../batch/mounts.ts';
-import { emptyScopeError, selectSecrets } from '../batch/selection.ts';
+import { emptyScopeError, findWiderReadings, selectSecrets, type WiderReading } from '../batch/selection.ts';
 import { findFormerKeys } from './absent-keys.ts';
 import { findUnmanagedValues } from './scope.ts';
 
@@ -180,6 +181,26 @@ async function listKeysOf(
 ): Promise<readonly KeyName[] | undefined> {
   const tree = await existingKeys(vault, path, call).catch(fallBackOn(['vault-denied'], undefined));
   return tree && findLeaves(tree).names;
+}
+
+/** Like `findWiderReadings`, but only for the paths and roles that have one of the keys. */
+export async function findWiderKeys(
+  context: RequestContext,
+  scopes: readonly FreezeScope[],
+  keys: readonly KeyName[],
+): Promise<readonly WiderReading[]> {
+  const readings = findWiderReadings(context, scopes);
+  if (readings.length === 0) return [];
+  const whole = [...scopes, ...readings.map(({ name }) => name)];
+  const { contexts } = mountsToSearch(context, whole);
+  const limited = await Promise.all(contexts.map((each) => limitToKeys(selectInMount(each, whole), keys)));
+  const withKey = limited.flatMap(({ context: { vault }, paths, roles }) => [
+    ...[...paths.keys()].map((path) => `${vault.mount}/${path}`),
+    ...roles.map(({ role }) => credentialsPath(role)),
+  ]);
+  return readings
+    .map(({ name, omitted }) => ({ name, omitted: omitted.filter((each) => withKey.includes(each)) }))
+    .filter(({ omitted }) => omitted.length > 0);
 }
 
 /** Throws no-such-property unless each key is in a scope, and each scope has one of the keys. */

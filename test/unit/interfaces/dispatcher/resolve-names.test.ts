@@ -242,3 +242,65 @@ test('the words of one key are corrected once', async () => {
   expect(shownText(card)).toContain('Did you mean SONARR_API_KEY? ');
   expect(card.actions[0].label).toBe('Preview with SONARR_API_KEY');
 });
+
+describe('a leaked key of a word that is a path, and also a secret with a second path', () => {
+  test('says so if the second path has that key too', async () => {
+    const harness = withWiki();
+    harness.vault.put('mail', { SESSION_SECRET: canary });
+    const preview = await harness.ask('secret leaked wiki SESSION_SECRET');
+    expect(shownText(preview)).toContain('This leaves out kv/mail (in home/wiki)');
+    const wider = preview.actions.find(({ label }) => label === 'Include all of home/wiki');
+    const whole = shownText(await harness.ask(wider.command));
+    expect(whole).toContain('SESSION_SECRET');
+    expect(whole).not.toContain('leaves out');
+  });
+
+  test('leaves nothing out otherwise', async () => {
+    expect(shownText(await withWiki().ask('secret leaked wiki SESSION_SECRET'))).not.toContain('leaves out');
+  });
+});
+
+describe('a repeated command doesn’t go on to a wider reading', () => {
+  test('thaw', async () => {
+    const harness = withWiki();
+    await harness.ask('secret freeze home/wiki --reason moving');
+    await harness.ask('secret freeze wiki --reason testing');
+    await harness.ask('secret thaw wiki');
+    const again = await harness.ask('secret thaw wiki');
+    expect(again.title).toBe('Couldn’t find a freeze on wiki');
+    expect(again.actions.map(({ label }) => label)).toEqual(['Thaw home/wiki']);
+  });
+
+  test('a confirmed withdrawal', async () => {
+    const harness = withWiki();
+    await harness.ask('secret leaked kv/mail --confirm');
+    expect(shownText(await harness.ask('secret leaked wiki --withdraw --confirm'))).toMatch(
+      /no leak that you may withdraw/i,
+    );
+    expect(shownText(await harness.ask('secret leaked wiki --withdraw'))).toContain('Withdraw the latest');
+  });
+});
+
+describe('a form that was opened with a workload’s name', () => {
+  const request = (word) => ({
+    command: commands.find(({ name }) => name === `secret ${word}`),
+    rawArgs: { target: 'shop' },
+    actor: admin,
+    call: { signal: new AbortController().signal, requestId: 'r1', actor: admin },
+  });
+
+  test('suggests the keys', async () => {
+    const asked = { ...request('set'), field: 'properties', typed: '', limit: 10 };
+    expect(await withReferenceSecret().dispatcher.choices(asked)).toEqual([
+      { value: 'password', label: 'password' },
+    ]);
+  });
+
+  test.each(['policy', 'classify'])('of %s has the secret’s content', async (word) => {
+    const { dispatcher } = withReferenceSecret();
+    const rawArgs = { target: 'media/app-credentials' };
+    expect(await dispatcher.prepareForm(request(word))).toEqual(
+      await dispatcher.prepareForm({ ...request(word), rawArgs }),
+    );
+  });
+});

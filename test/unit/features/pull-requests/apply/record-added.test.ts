@@ -101,8 +101,10 @@ describe('a merged key that its ExternalSecret doesn’t read', () => {
     await mergeUnapplied(harness);
     expect((await harness.ask('secret rotate media/jellyfin api-key')).state).toBe('success');
     expect(shownText(await harness.ask('secret todo'))).toMatch(unread);
+    const before = harness.cluster.generations.get('media/jellyfin') ?? 0;
     apply(harness);
-    expect((await harness.ask('secret status media/jellyfin')).state).not.toBe('success');
+    await expectSyncToClose(harness);
+    expect(harness.cluster.generations.get('media/jellyfin')).toBe(before + 1);
   });
 
   test('is no longer awaited once it is removed from Vault', async () => {

@@ -94,6 +94,7 @@ export const slowUnitTests = [
   'workflows/todo/orphaned-leaks',
   'interfaces/dispatcher/plan/every-command',
   'interfaces/dispatcher/plan/prediction',
+  'interfaces/dispatcher/resolve-names',
   'interfaces/slack/connection',
   'interfaces/slack/events',
   'interfaces/slack/forms/form',

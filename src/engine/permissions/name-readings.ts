@@ -5,7 +5,7 @@
 
 import type { NameForm } from '../../core/errors.ts';
 import { formatPlainName, locate, locateName, noFocus, qualifiedName } from '../../core/names/locate.ts';
-import { type Actor, lowerCase, type ObjectName } from '../../core/names/names.ts';
+import { type Actor, formatObjectName, lowerCase, type ObjectName } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { credentialsPath } from '../../core/ports/vault.ts';
 import { visibleNamespaces } from './permissions.ts';
@@ -36,15 +36,19 @@ export function readingsOf(
   form: NameForm,
 ): readonly NameReading[] {
   const { cluster, name } = locateName(noFocus, lowerCase(typed));
-  const matches = views.flatMap((view) =>
+  const candidates = views.flatMap((view) =>
     secretsIn(view, actor)
       .all()
       .filter((secret) => cluster === undefined || locate(noFocus, secret).cluster === cluster)
-      .flatMap((secret) => [
-        ...matchObjects(view, actor, secret, { word: name, form }),
-        ...matchPaths(view.vault.mount, secret, { word: name, form }),
-      ]),
+      .map((secret) => ({
+        secret,
+        found: [
+          ...matchObjects(view, actor, secret, { word: name, form }),
+          ...matchPaths(view.vault.mount, secret, { word: name, form }),
+        ],
+      })),
   );
+  const matches = withClusterChoices(candidates);
   const all = [...Map.groupBy(matches, (each) => each.name)].map(
     ([fullName, same]): NameReading => ({
       name: qualifiedName({ cluster, name: fullName }),
@@ -54,6 +58,31 @@ export function readingsOf(
     }),
   );
   return all.filter((each) => !all.some((other) => isPartOf(each, other)));
+}
+
+interface Candidate {
+  readonly secret: SyncedSecret;
+  readonly found: readonly Match[];
+}
+
+/**
+ * A secret's name means its namesakes in all clusters. If the word only fits some of them, as the name of a workload may,
+ * each of those is a reading too.
+ */
+function withClusterChoices(candidates: readonly Candidate[]): readonly Match[] {
+  const matched = candidates.filter(({ found }) => found.length > 0);
+  const fullNames = new Set(matched.map(({ secret }) => formatObjectName(secret)));
+  const hasOtherNamesake = (name: string): boolean =>
+    candidates.some(
+      ({ secret }) => formatPlainName(secret) === name && !fullNames.has(formatObjectName(secret)),
+    );
+  return matched.flatMap(({ secret, found }) =>
+    found.flatMap((each) =>
+      each.kind === 'secret' && hasOtherNamesake(each.name)
+        ? [each, { ...each, name: formatObjectName(secret) }]
+        : each,
+    ),
+  );
 }
 
 /** The widest first. */

@@ -326,7 +326,7 @@ export function describeEarlierHealth(reason: FailureReason): string {
   const excuse = excuseOf(reason);
   const image = newImageOf(reason);
   if (image !== undefined)
-    return `${describeImageChange(image)} ${describeExcuse('new-image')} An undo would only restore the value. To restore the image, add \`@${image.from}\` to its name in Git.`;
+    return `${describeImageChange(image)} ${describeExcuse('new-image')} An undo would only restore the value. To restore the image, add @${image.from} to its name in Git.`;
   if (excuse !== undefined) return describeExcuse(excuse);
   return before === undefined
     ? 'Chatelaine can’t tell whether it was healthy before the change.'

@@ -236,14 +236,14 @@ test('is proposed again in a new pull request after a conflict', async () => {
 });
 
 test('adds a key to an existing secret, and writes it after the merge', async () => {
-  const card = await asker.ask('/secret new media/jellyseerr webhook-token --category application');
-  expect(await card(/waiting for approval/)).toContain('write webhook-token to kv/media/jellyseerr');
+  const card = await asker.ask('/secret new media/jellyseerr session-key --category application');
+  expect(await card(/waiting for approval/)).toContain('write session-key to kv/media/jellyseerr');
   const before = await noted.inSecret('jellyseerr-secret', 'api-key');
   expect((await asRoot('GET', 'kv/data/media/jellyseerr')).body.data.metadata.version).toBe(1);
   const { live } = await throughReview(homelab, card);
-  expect(live).toMatch(/^✅ webhook-token in media\/jellyseerr has been added/);
-  const added = await noted.inVault('jellyseerr', 'webhook-token', 2);
-  expect(await noted.inSecret('jellyseerr-secret', 'webhook-token')).toBe(added);
+  expect(live).toMatch(/^✅ session-key in media\/jellyseerr has been added/);
+  const added = await noted.inVault('jellyseerr', 'session-key', 2);
+  expect(await noted.inSecret('jellyseerr-secret', 'session-key')).toBe(added);
   expect(await noted.inSecret('jellyseerr-secret', 'api-key')).toBe(before);
 });
 

@@ -24,7 +24,7 @@ export const scenarios = {
   },
   added: {
     what: 'a property of what is there',
-    line: (app) => `/secret new media/${app} webhook-token --category application`,
+    line: (app) => `/secret new media/${app} session-key --category application`,
     end: 'merge',
     isThere: true,
   },

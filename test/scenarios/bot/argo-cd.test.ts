@@ -52,11 +52,11 @@ describe('with Argo CD', () => {
   useWorld({ deployer: 'argocd', configuration: { grants } });
 
   test('a new secret waits for a manual sync, also across a restart of the bot', async () => {
-    await proposeAndMerge('/secret new home/paperless webhook-token --category application');
+    await proposeAndMerge('/secret new home/paperless session-key --category application');
     expect(await message(/not applied yet/)).toContain('argocd app sync argocd/paperless');
     await world.restart();
     sync('paperless');
-    expect(await message(/^✅ webhook-token in home\/paperless has been added/)).toContain('Argo CD applied');
+    expect(await message(/^✅ session-key in home\/paperless has been added/)).toContain('Argo CD applied');
     const notices = world.slack.history.filter(({ versions }) => {
       const [first] = versions;
       return first?.text.includes('not applied yet');

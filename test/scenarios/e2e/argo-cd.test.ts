@@ -36,7 +36,7 @@ it('restarts an Argo Rollout after a rotation', async (context) => {
 
 it('waits for a manual sync of a new key, and finishes after it', async (context) => {
   const { page, complaints } = use(context);
-  await say(page, '/secret new home/paperless webhook-token --category application');
+  await say(page, '/secret new home/paperless session-key --category application');
   await page.locator('article a', { hasText: 'Open pull request #1' }).click();
   const pull = page.getByRole('region', { name: 'Pull request', exact: true });
   await pull.getByRole('radio', { name: 'ada' }).check();

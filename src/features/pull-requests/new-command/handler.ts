@@ -114,7 +114,7 @@ async function proposeOrAsk(
   warnings: readonly string[],
 ): Promise<CommandReply> {
   const { state, guess } = await planNewSecret(context, request);
-  // Scripts and agents can't answer a question, so they get the best guess with a warnings.
+  // Scripts and agents can't answer a question, so they get the best guess with a warning.
   if (guess !== undefined && context.actor.surface === 'slack')
     return { card: confirmGuessCard(guess, args) };
   const noted = withCardNotes(withWarnings(state, warnings), unusedMountLines(args));

@@ -324,6 +324,8 @@ export const ApplyState = z.strictObject({
   isUnread: z.boolean().optional(),
   /** Whether no workload references the Secret yet. */
   isUnused: z.boolean().optional(),
+  /** Set if a running app takes every key of the Secret, but only at startup, so that it lacks the added ones. */
+  needsRestart: z.boolean().optional(),
   /** When a removal's pull request was opened. Absent in journals from earlier releases. */
   requestedAt: z.iso.datetime().optional(),
   /** The merge commit. */

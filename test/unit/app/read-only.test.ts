@@ -197,7 +197,7 @@ test.each([
     'secret leaked media --yes',
     { CHATELAINE_OWN_LOGIN: '1', VAULT_ADDR: undefined },
     1,
-    /isn’t recorded.*VAULT_ADDR isn’t set/s,
+    /Until the leak is recorded.*VAULT_ADDR isn’t set/s,
   ],
   ['secret sync media/jellyfin --yes --config a.yaml', { CHATELAINE_OWN_LOGIN: '1' }, 2, /unknown flag/],
   ['mcp', { CHATELAINE_OWN_LOGIN: '1' }, 1, /chatelaine.yaml: file not found/],

@@ -1,11 +1,13 @@
 /** The operation that takes a merged proposal live. `startApply` in `../watch/lifecycle.ts` starts it. */
 
 import type { DeliveringOperation } from '../../../changes/delivery/deliveries.ts';
+import { keepsPreviousValue } from '../../../changes/delivery/plan/restart-decision.ts';
 import { recordVerifiedVersion } from '../../../changes/write/record-version.ts';
 import { attempt } from '../../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { type Card, replyFor } from '../../../core/cards/card.ts';
 import { CommitId, type VaultPath } from '../../../core/names/names.ts';
+import { isFixedAtStart, type SecretReference } from '../../../core/ports/workloads.ts';
 import { defineOperation } from '../../../engine/operation.ts';
 import { type StartContext, start } from '../../../engine/start.ts';
 import { readChanges } from '../../../keys/metadata/changes.ts';
@@ -87,10 +89,26 @@ async function finishInVault(context: ApplyContext, gitops: ProposalServices | u
       path,
     );
     await context.save({ progress: { ...context.state.progress, deleted } });
+  } else if (needsRestart(context)) {
+    await context.save({ needsRestart: true });
   } else if (progress.version !== undefined && areAllReadersVerified(context, path)) {
     if (await mayMarkVerified(context, path, progress.version))
       await recordVerifiedVersion(context, path, progress.version);
   }
+}
+
+/** An app with `envFrom` needs no edit to get an added key. Until a sync has restarted it, the key isn't delivered. */
+function needsRestart({ state: { object, progress }, cluster, workloads }: ApplyContext): boolean {
+  if (progress.change !== 'add' || progress.secret === undefined || !cluster.health().ready) return false;
+  return workloads.workloadsUsing(object.namespace, progress.secret).some((workload) => {
+    const references: readonly SecretReference[] =
+      workload.references ?? workload.uses.map((use) => ({ use }));
+    return (
+      workload.restartedBy.who !== 'reloader' &&
+      keepsPreviousValue(workload) &&
+      references.some((each) => each.keys === undefined && isFixedAtStart(each))
+    );
+  });
 }
 
 /** Adding a key restarts nothing, so it doesn't finish the delivery of an earlier version. */

@@ -147,12 +147,32 @@ function liveCard(state: ApplyState): Card {
       ...unverifiedClusters(progress).map(describeStep),
       ...unconfirmedWriteLines(progress),
       ...missingValueLines(state),
-      // Without a pull request, the user wrote the manifest, and knows the keys of its Secret.
-      ...(progress.proposal === undefined ? [] : usageLines(state)),
-      ...restartLines(state),
+      ...nextStepLines(state),
     ],
-    actions: missing.length === 0 ? actionsOf(progress) : [setValuesAction(progress, missing)],
+    actions:
+      missing.length === 0
+        ? [...restartActions(state), ...actionsOf(progress)]
+        : [setValuesAction(progress, missing)],
   });
+}
+
+function nextStepLines(state: ApplyState): readonly Text[] {
+  const { progress, needsRestart } = state;
+  if (needsRestart)
+    return [
+      [
+        `Your app takes every key of this Secret, but only when it starts. To restart it with the new ${plural(progress.properties.length, 'key', 'keys')}, run `,
+        botCommand('secret sync', { target: progress.target }),
+      ],
+    ];
+  // Without a pull request, the user wrote the manifest, and knows the keys of its Secret.
+  return [...(progress.proposal === undefined ? [] : usageLines(state)), ...restartLines(state)];
+}
+
+function restartActions({ progress: { target }, needsRestart }: ApplyState): readonly Action[] {
+  return needsRestart
+    ? [{ label: 'Restart', command: botCommand('secret sync', { target }), style: 'primary' }]
+    : [];
 }
 
 function unverifiedClusters({

@@ -36,7 +36,7 @@ const synonyms: Readonly<Record<string, readonly string[]>> = {
   'secret policy': ['schedule', 'expire', 'expires', 'expiry', 'remind'],
   'secret todo': ['overdue', 'due', 'expiring', 'expired'],
   'secret set': ['put', 'write', 'update', 'edit', 'patch'],
-  'secret sync': ['refresh', 'reconcile', 'resync'],
+  'secret sync': ['refresh', 'reconcile', 'resync', 'restart'],
   'secret remove': ['destroy', 'del'],
   'secret status': ['describe', 'info'],
   'secret history': ['log', 'versions'],

@@ -183,7 +183,7 @@ export function typedValueCard(requester: Requester, command?: Command, rawArgs:
         example,
         ' without it, and Chatelaine will ask you to enter the value on its one-time page or in your terminal.',
       ],
-      `Nothing was changed. If it wasn’t a value, ${isNew ? 'add that key in a command of its own' : 'check its spelling'}.`,
+      `Nothing was changed. If it wasn’t a value, ${isNew ? 'give only key names, or add that key in a command of its own' : 'check its spelling'}.`,
     ],
     actions: isNew ? [] : enterValueActions(requester, rawArgs),
   };

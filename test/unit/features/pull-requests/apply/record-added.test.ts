@@ -124,8 +124,7 @@ describe('a merged key that its ExternalSecret doesn’t read', () => {
   });
 });
 
-test('a key that arrives in time leaves no record', async () => {
-  const harness = await open();
+async function mergeApplied(harness: GitHarness): Promise<Card> {
   await harness.ask(request);
   const { externalSecret: read } = harness.cluster;
   const lastCard = (): Card => harness.messages.at(-1)?.at(-1) as Card;
@@ -135,7 +134,34 @@ test('a key that arrives in time leaves no record', async () => {
   };
   harness.gitHost.merge(1);
   await harness.follow(() => lastCard().state === 'success');
+  return lastCard();
+}
+
+test('a key that arrives in time leaves no record', async () => {
+  const harness = await open();
+  await mergeApplied(harness);
   expect((await harness.vault.metadata(VaultPath.parse('media/jellyfin'))).custom).not.toHaveProperty(
     'chatelaine-added',
   );
 });
+
+test.each([
+  ['every key', undefined, 'warning'],
+  ['another key', ['api-key'], 'success'],
+])(
+  'after a key is added, the status of an app that takes %s at startup says whether it has arrived',
+  async (_, keys, state) => {
+    const harness = await open();
+    harness.cluster.external.delete('home/homarr');
+    harness.cluster.workloads.find(({ secret }) => secret === 'jellyfin').workload.references = [
+      { use: 'env', keys },
+    ];
+    const result = await mergeApplied(harness);
+    expect(result.actions.some(({ label }) => label === 'Restart')).toBe(keys === undefined);
+    const status = await harness.ask('secret status media/jellyfin');
+    expect(status.state, shownText(status)).toBe(state);
+    const before = harness.cluster.generations.get('media/jellyfin') ?? 0;
+    await expectSyncToClose(harness);
+    expect(harness.cluster.generations.get('media/jellyfin') ?? 0).toBe(before + Number(keys === undefined));
+  },
+);

@@ -121,6 +121,8 @@ describe('a new key for an existing secret', () => {
   ])('counts as verified only if the bot’s previous write was (%s becomes %s)', async (before, after) => {
     const harness = openGitHarness();
     harness.cluster.external.delete('home/homarr');
+    const { workload } = harness.cluster.workloads.find(({ secret }) => secret === 'jellyfin');
+    workload.references = [{ use: 'env', keys: ['api-key'] }];
     const custom = { 'chatelaine-versions': 'v7=U1|abc|2026-01-01T00:00:00Z', 'chatelaine-proven': before };
     harness.vault.put('media/jellyfin', { 'api-key': 'old' }, custom);
     await harness.ask(ask);

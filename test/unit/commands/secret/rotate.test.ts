@@ -93,7 +93,7 @@ describe('secret rotate', () => {
       'kv/home/paperless has no key named api-key',
       '/secret new home/paperless api-key',
     ],
-    ['media/gallery', 'This secret reads from 2 Vault paths', 'Specify which key you want to change'],
+    ['media/gallery', 'This secret reads from 2 Vault paths', 'run /secret rotate media/gallery user or'],
     [
       'home/search',
       'The ExternalSecret doesn’t refer to any path in the Vault mount “kv”',
@@ -358,7 +358,7 @@ describe('secret rotate', () => {
       'You don’t have permission to rotate secrets',
     );
     const card = await harness.ask('secret rotate home/paperless secret-key', mediaPerson);
-    expect(card.title).toBe('You don’t have permission to rotate secrets in home');
+    expect(wordsOf(card)).toContain('or you don’t have access to it');
     expect(wordsOf(card)).toContain('Ask @platform-admins for help.');
     expectUntouched(harness);
   });

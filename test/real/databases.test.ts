@@ -312,10 +312,11 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
         await postgres().start();
       }
       await expect.poll(() => canLogInWithSecret(cluster(), `${role}-db`)).toBe(true);
-      // The operator proves the password, but no pod has run with the cookie.
+      // The operator proves the password, but the template gives the cookie to no Secret.
       await expect
         .poll(() => say(`/secret sync home/${role}-db`))
-        .toContain('Nothing has tested the current “cookie”, so');
+        .toContain('The leak of “cookie” stays open');
+      expect(await leakedVersion()).toMatchObject({ cookie: 'a-cookie' });
       expect(await postgres().canLogIn(role, leaked)).toBe(false);
     });
 

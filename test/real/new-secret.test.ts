@@ -144,7 +144,7 @@ describe('a request from the form', () => {
   test('creates an infrastructure secret', async () => {
     const card = await asker.askByForm('infrastructure', {
       target: 'media/postgres',
-      properties: 'username\npassword',
+      properties: 'session-key\npassword',
     });
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
@@ -155,8 +155,8 @@ describe('a request from the form', () => {
     });
     const value = await noted.inVault('postgres', 'password');
     expect(await noted.inSecret('postgres-secret', 'password')).toBe(value);
-    expect(await noted.inSecret('postgres-secret', 'username')).toBe(
-      await noted.inVault('postgres', 'username'),
+    expect(await noted.inSecret('postgres-secret', 'session-key')).toBe(
+      await noted.inVault('postgres', 'session-key'),
     );
   });
 

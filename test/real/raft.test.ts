@@ -280,8 +280,11 @@ describe('the whole cluster', () => {
     expect([seal.body.sealed, leader.status, health]).toEqual([false, 200, 429]);
     expect(leader.body).toMatchObject({ ha_enabled: true });
     expect(leader.body.is_self).toBeFalsy();
-    expect(Object.values(await seen()).toSorted()).toEqual(['sealed', 'sealed', 'standby']);
-    expect(await seenThrough(alone)).toBe('standby');
+    // It may have won the election that the second seal began, and then leads until it notices that it is alone.
+    await expect
+      .poll(async () => Object.values(await seen()).toSorted())
+      .toEqual(['sealed', 'sealed', 'standby']);
+    await expect.poll(() => seenThrough(alone)).toBe('standby');
   });
 
   test('when sealed, reports the seal on each node and serves nothing else', async () => {

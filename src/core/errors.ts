@@ -77,7 +77,7 @@ export const errorCodes = [
 
 export type ErrorCode = (typeof errorCodes)[number];
 
-/** What a command's first argument is: one secret, a scope, the scope of a freeze, or an ExternalSecret in Git. */
+/** The type of a command's first argument. `freeze` is the scope of a freeze, and `manifest` an ExternalSecret in Git. */
 export type NameForm = 'secret' | 'scope' | 'freeze' | 'manifest';
 
 /** Typed words that a command didn't understand, and that the dispatcher may be able to resolve. */

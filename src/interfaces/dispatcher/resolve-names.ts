@@ -91,8 +91,8 @@ function wordsIn({ command, rawArgs }: Invocation): readonly string[] {
 }
 
 /**
- * Replaces a word of the command's first argument. A pull request is no longer confirmed, because a script that repeats
- * a removal would otherwise go on to a namesake.
+ * Replaces a word of the command's first argument. It drops `--confirm` from a removal, because a script that repeats
+ * the command could otherwise remove a different secret.
  */
 export function withName(request: Invocation, word: string, name: string): RawArguments {
   const { command, rawArgs } = request;

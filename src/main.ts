@@ -46,14 +46,18 @@ function isBotCommand(words: CliOptions['words']): boolean {
   return (words[0] === 'secret' || words[0] === 'vault') && doctorArguments(words) === undefined;
 }
 
+function usesKubeconfig(options: CliOptions): boolean {
+  const [first] = options.words;
+  return first === 'write' || first === 'try' || (isBotCommand(options.words) && hasNoConfiguration(options));
+}
+
 async function run(options: CliOptions): Promise<number> {
   const problem = options.failIfUnhealthy ? exitCodeFlagProblem(commands, options.words) : undefined;
   if (problem !== undefined) return printUsageError(problem);
   const [first, ...rest] = options.words;
-  const usesKubeconfig = first === 'write' || (isBotCommand(options.words) && hasNoConfiguration(options));
-  if (clusterFlags(options).length > 0 && !usesKubeconfig)
+  if (clusterFlags(options).length > 0 && !usesKubeconfig(options))
     return printUsageError(
-      '--kubeconfig and --context only work with secret and vault commands, and without a configuration file. In the file, set kubernetes.kubeconfig and kubernetes.context',
+      '--kubeconfig and --context only work with try, write, and the secret and vault commands without a configuration file. In the file, set kubernetes.kubeconfig and kubernetes.context',
     );
   if (first === undefined) return serve(options.config);
   return handlers.get(first)?.({ ...options, words: rest }) ?? dispatch(options);

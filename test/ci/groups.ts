@@ -185,7 +185,7 @@ export const groups: Readonly<Record<string, Group>> = {
   },
   cli: {
     changes: [
-      'src/{app/{connect,own-login,read-only,run},interfaces/terminal}/**',
+      'src/{app/{connect,own-login,read-only,run,try},interfaces/terminal}/**',
       'src/{main,process}.ts',
       'README.md',
     ],

@@ -137,7 +137,11 @@ export function withSourceHint(offer: Card): Card {
   return withMoreLines({ ...offer, actions: [] }, [hint]);
 }
 
-export function revocationCard({ keys, revokeAt }: KeyAssumption): Card {
+export function revocationCards({ operationCard, vendorKeys = [] }: CommandReply): readonly Card[] {
+  return operationCard?.state === 'success' ? vendorKeys.map(revocationCard) : [];
+}
+
+function revocationCard({ keys, revokeAt }: KeyAssumption): Card {
   return {
     state: 'waiting',
     title: `Check that the app works with the new ${keys.join(', ')}, then revoke the old one`,

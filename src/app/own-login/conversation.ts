@@ -20,7 +20,7 @@ import {
   noUndoOffered,
   refusedAnswer,
   restOfResult,
-  revocationCard,
+  revocationCards,
   withAssumptionFirst,
   withEffect,
   withMoreLines,
@@ -89,7 +89,7 @@ function send({ dispatcher, isGuided }: Conversation, request: DispatchRequest):
 }
 
 /** There is no worker to choose or to require: the user's own token restores, and does so by default. */
-function adaptArguments({ command, rawArgs }: DispatchRequest): RawArguments {
+export function adaptArguments({ command, rawArgs }: DispatchRequest): RawArguments {
   const { rollback, ...rest } = rawArgs;
   if (command.name === 'secret undo') return { ...rawArgs, ownLogin: true };
   return rollback === true ? rest : rawArgs;
@@ -269,7 +269,7 @@ async function runPlan(
   screen.start(shownPlan, request.command.name === 'secret set');
   const answer = await gate.whileOpen(() => send(conversation, confirmed));
   await offerUndo(conversation, request, answer);
-  adviseRevocation(conversation, answer);
+  for (const advice of revocationCards(answer)) conversation.questions.show(advice);
   const { card, operationCard } = answer;
   if (card === undefined)
     return operationCard === undefined ? interruptedAnswer(request, gate.hasWritten) : answer;
@@ -282,11 +282,6 @@ function showChangedPlan(conversation: Conversation, request: DispatchRequest): 
   conversation.questions.show({ state: 'warning', title: 'The plan has changed since you saw it' });
   const { plan: _plan, ...rawArgs } = request.rawArgs;
   return converse(conversation, { ...request, rawArgs });
-}
-
-function adviseRevocation({ questions }: Conversation, { operationCard, vendorKeys }: CommandReply): void {
-  if (operationCard?.state === 'success')
-    for (const key of vendorKeys ?? []) questions.show(revocationCard(key));
 }
 
 /** Whatever becomes of the undo, the command's result is still that its value broke an app. */

@@ -63,10 +63,15 @@ export async function openReadOnlyMode(
   };
 }
 
+interface AccessChoices extends Pick<OwnAccess, 'mayWrite'>, Pick<OwnVault, 'storeAddress'> {
+  /** Reads the Vault token again once it has expired, because the person may have logged in again. */
+  readonly followsLogin?: boolean;
+}
+
 /** The connection to the cluster closes with the runner that gets `own`. Throws config-invalid and cluster errors. */
 export async function openOwnAccess(
   options: ReadOnlyOptions,
-  { mayWrite, storeAddress }: Pick<OwnAccess, 'mayWrite'> & Pick<OwnVault, 'storeAddress'> = {},
+  { mayWrite, storeAddress, followsLogin }: AccessChoices = {},
 ) {
   const { env, cluster, command, signal } = options;
   const address = readAddress(env);
@@ -85,10 +90,11 @@ export async function openOwnAccess(
     const namespace = readOwnSetting(env, 'NAMESPACE');
     const found = discover(stores, { address, namespace, storeAddress }, context);
     const token = address === undefined ? undefined : readOwnToken(env);
+    const unused = [token];
     const openVault = vaultOpener(
       options,
       address,
-      { token: () => token, mayWrite },
+      { token: () => (followsLogin ? (unused.pop() ?? readOwnToken(env)) : token), mayWrite },
       { ...network, clusterTime: () => surveyor.clock.now() },
     );
     const assumed = {

@@ -1,20 +1,14 @@
 /** Runs one of the bot's commands from a terminal, with a configuration file or the person's own access. */
 
 import { commands } from '../../../commands/index.ts';
-import { startTerminal } from '../../app.ts';
 import type { ValueFiles } from '../../changes/entry/terminal.ts';
-import { timeoutSignal } from '../../core/async/timer.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
-import { systemClock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { print, runCli } from '../../interfaces/terminal/cli.ts';
 import { type CliOptions, hasNoConfiguration } from '../../interfaces/terminal/command-line.ts';
 import { answerWithoutConfiguration, previewRequest } from '../../interfaces/terminal/help.ts';
 import { configuredCluster, type UsedCluster } from '../../interfaces/terminal/own-context.ts';
-import { openProgress } from '../../interfaces/terminal/progress.ts';
-import { openQuestions, type Questions } from '../../interfaces/terminal/questions.ts';
 import { worksReadOnly } from '../../interfaces/terminal/read-only-commands.ts';
-import type { TerminalStyle } from '../../interfaces/terminal/render-card.ts';
 import { exitCodes, reportError } from '../../interfaces/terminal/result.ts';
 import { createTerminalSurface } from '../../interfaces/terminal/terminal-surface.ts';
 import {
@@ -26,7 +20,6 @@ import {
   terminal,
   terminalLog,
   userFolder,
-  wasCtrlC,
 } from '../../process.ts';
 import { loadConfiguration } from '../../setup/config/load.ts';
 import { restoreWithOwnLogin } from '../connect/own-login.ts';
@@ -38,12 +31,13 @@ import { revokeFirst, stoppedEarly, unrecordedLeakAdvice } from '../own-login/ca
 import type { RunWrite } from '../own-login/copy.ts';
 import { offerOwnLogin } from '../own-login/offer.ts';
 import { openOwnLoginMode } from '../own-login/own-login.ts';
-import { suggestionFormatter } from '../own-login/suggestions.ts';
 import { assertRequestNeedsNoBot, isForOwnLogin, recordsLeak } from '../own-login/supported.ts';
 import { needsInstallation } from '../read-only/answers.ts';
 import { type CliMode, openReadOnlyMode } from '../read-only/read-only.ts';
 import { readValueFile } from '../value-file.ts';
-import { loadAndWrite, readyTimeoutMs } from './terminal-only.ts';
+import { withRunner } from './runner.ts';
+import { questionsFor, styleFor } from './screen.ts';
+import { loadAndWrite } from './terminal-only.ts';
 
 export async function dispatch(options: CliOptions): Promise<number> {
   const { config, output, words } = options;
@@ -143,82 +137,30 @@ function useOwnAccess(options: CliOptions, signal: AbortSignal): Promise<CliMode
   });
 }
 
-/** Asks on standard error, because standard output is only for the result. */
-function questionsFor(options: CliOptions, signal: AbortSignal): Questions {
-  return openQuestions({
-    clock: systemClock,
-    signal,
-    input: quietTerminal() ?? process.stdin,
-    write: terminal.writeError,
-    hasPerson: process.stdin.isTTY && process.stderr.isTTY,
-    style: styleFor(options),
-    interrupted: stoppedEarly,
-  });
-}
-
 const readFileOrInput: ValueFiles['read'] = (file, call) => readValueFile(file, process.stdin, call);
-
-function styleFor(options: CliOptions): TerminalStyle {
-  const isBrief =
-    options.output === 'text' && process.stdout.isTTY && process.stderr.isTTY && !options.isVerbose;
-  return {
-    ...terminal.style,
-    formatCommand: suggestionFormatter(
-      commands,
-      options,
-      options.words[1] === 'leaked' && hasNoConfiguration(options),
-    ),
-    cluster: options.cluster,
-    isBrief,
-  };
-}
 
 function usedCluster({ own, loaded }: CliMode, { cluster }: CliOptions): UsedCluster {
   if (own === undefined) return configuredCluster(loaded.configuration.kubernetes);
   return { ...cluster, context: own.connection.config.getCurrentContext() };
 }
 
-async function runCommand(
-  { adapt, adaptSurface = (surface) => surface, ...setup }: CliMode,
-  options: CliOptions,
-  signal: AbortSignal,
-): Promise<number> {
+function runCommand(mode: CliMode, options: CliOptions, signal: AbortSignal): Promise<number> {
   const { output, failIfUnhealthy, words } = options;
-  const style = { ...styleFor(options), cluster: usedCluster(setup, options) };
+  const style = { ...styleFor(options), cluster: usedCluster(mode, options) };
   const steps = output === 'json' ? { write: () => undefined } : terminal;
-  const runner = await startTerminal(
-    { ...startOptions(), readValueFile: readFileOrInput, wasCtrlC, ...setup },
-    adaptSurface(
-      createTerminalSurface({
-        ...steps,
-        style,
-        redraws: process.stdout.isTTY,
-        listsSteps: options.ownLogin !== undefined,
-      }),
-    ),
+  const screen = createTerminalSurface({
+    ...steps,
+    style,
+    redraws: process.stdout.isTTY,
+    listsSteps: options.ownLogin !== undefined,
+  });
+  const surface = mode.adaptSurface?.(screen) ?? screen;
+  const findName = slackNames(mode.loaded, terminalLog());
+  return withRunner(
+    { readValueFile: readFileOrInput, ...mode },
+    surface,
+    signal,
+    ({ dispatcher }, progress) =>
+      runCli({ ...terminal, style, dispatcher, progress, output, signal, failIfUnhealthy, findName }, words),
   );
-  // Interrupting the command doesn't stop its operation: closing the runner hands the operation over to the bot.
-  signal.addEventListener('abort', () => queueMicrotask(() => void runner.close()));
-  try {
-    // Continue even if the caches didn't fill: each command reports an unreachable cluster itself, and `vault status`
-    // works without the cluster.
-    const loading = runner.ready(AbortSignal.any([signal, timeoutSignal(readyTimeoutMs)]));
-    const progress = openProgress(terminal.writeError, process.stderr.isTTY);
-    await progress.whileLoading(loading.catch(() => undefined));
-    return await runCli(
-      {
-        ...terminal,
-        style,
-        dispatcher: adapt?.(runner) ?? runner.dispatcher,
-        progress,
-        output,
-        signal,
-        failIfUnhealthy,
-        findName: slackNames(setup.loaded, terminalLog()),
-      },
-      words,
-    );
-  } finally {
-    await runner.close();
-  }
 }

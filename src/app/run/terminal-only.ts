@@ -31,9 +31,8 @@ import { runCompletion } from '../complete.ts';
 import type { Environment } from '../connect/vault-cli.ts';
 import { recordChecks } from '../doctor/record-checks.ts';
 import { fromFeatures } from '../features.ts';
-
-/** How long a single command waits for the caches to fill. */
-export const readyTimeoutMs = 15_000;
+import { runTrial } from '../try/try.ts';
+import { readyTimeoutMs } from './runner.ts';
 
 /** Runs a command that exists only in a terminal. `options.words` holds its arguments. Returns the exit code. */
 type Handler = (options: CliOptions) => number | Promise<number>;
@@ -46,6 +45,7 @@ export const handlers: ReadonlyMap<string, Handler> = new Map<string, Handler>([
   ['docs', printManual],
   ['mcp', serveAgent],
   ['playground', refusePlayground],
+  ['try', runTrial],
   ['write', writeValues],
   ...Object.entries(fromFeatures(({ terminalCommands }) => terminalCommands)).map(
     ([name, run]): [string, Handler] => [name, async (options) => run(sessionOf(name, options))],

@@ -1,7 +1,7 @@
 /** The interface that every doctor check implements. */
 
 import type { Call } from '../async/call.ts';
-import type { Text } from '../cards/card.ts';
+import { plainText, type Text } from '../cards/card.ts';
 import type { ChatelaineError } from '../errors.ts';
 
 /** Checks one part of the installation. */
@@ -102,4 +102,9 @@ export function beyondLimit(area: Area, what: string, total: number, limit: numb
   return [
     findingsFor(area).unknown(`${total - limit} of ${total} ${what}`, `the doctor checks only ${limit}`),
   ];
+}
+
+export function describeFirstError(findings: readonly Finding[]): string | undefined {
+  const error = findings.find(({ state }) => state === 'error');
+  return error && `${error.what} (${error.evidence}). ${plainText(error.fix ?? '')}`;
 }

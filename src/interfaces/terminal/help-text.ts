@@ -21,6 +21,7 @@ export function everydayHelp({ root, commands }: CommandTree): string {
     table('Get started', [
       ['chatelaine playground', 'Try the bot against simulated servers'],
       ['chatelaine secret list', 'Look at your own cluster, without installing'],
+      ['chatelaine try', 'Try the bot in your own Slack, without installing'],
       ['chatelaine init', 'Install the bot'],
     ]),
     wrap(ownLoginHint),

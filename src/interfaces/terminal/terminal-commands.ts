@@ -85,6 +85,8 @@ const initFlags: readonly FlagSpec[] = [
   helpFlag,
 ];
 
+const clusterFlagSpecs = initFlags.filter(({ name }) => name === 'kubeconfig' || name === 'context');
+
 export const initSpec: CommandSpec = {
   name: 'init',
   summary: 'Generate the manifests that install the bot',
@@ -143,6 +145,16 @@ export const shells = ['bash', 'zsh', 'fish'] as const;
 
 export const terminalCommands: readonly CommandSpec[] = [
   playgroundSpec,
+  {
+    name: 'try',
+    summary: 'Try the bot in your own Slack, without installing it',
+    details: [
+      'Connects your Slack workspace to your cluster from this machine, with your own kubeconfig and Vault login, until you press Ctrl-C. It only obeys you, and you confirm each change in this terminal.',
+      'It prints a link that creates the Slack app, and asks for the app’s two tokens, unless you export SLACK_BOT_TOKEN and SLACK_APP_TOKEN. For more information, see docs/try.md.',
+    ],
+    flags: [...clusterFlagSpecs, helpFlag],
+    examples: ['chatelaine try', 'chatelaine try --context homelab'],
+  },
   initSpec,
   initVaultSpec,
   initClusterSpec,
@@ -264,7 +276,7 @@ export const terminalCommands: readonly CommandSpec[] = [
       },
       { name: 'repair', description: 'Let the copy replace values, and ignore the source’s other keys' },
       { name: 'mount', value: 'MOUNT', description: 'KV mount, if its name has a slash' },
-      ...initFlags.filter(({ name }) => name === 'kubeconfig' || name === 'context'),
+      ...clusterFlagSpecs,
       { name: 'yes', description: 'Let a script copy. A terminal still asks' },
       helpFlag,
     ],

@@ -2,14 +2,12 @@
 
 import { connectGit, type GitAuth } from '../../../adapters/clients/git/connect.ts';
 import { proxyFromVariables } from '../../../adapters/clients/proxy-variables.ts';
-import { slackProxyOptions } from '../../../app/connect/proxy.ts';
+import { findTokenProblem, slackRoute } from '../../../app/connect/slack-tokens.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
-import { plainText } from '../../../core/cards/card.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log.ts';
 import type { BranchName } from '../../../core/names/git.ts';
-import type { Finding } from '../../../core/ports/doctor.ts';
-import { createSlackDoctorCheck } from '../../../interfaces/slack/doctor.ts';
+import { describeFirstError } from '../../../core/ports/doctor.ts';
 import { listMembers } from '../../../interfaces/slack/list-members.ts';
 import type { CredentialChecks } from '../interview/questions.ts';
 
@@ -25,21 +23,11 @@ export interface CheckOptions {
   readonly gitAddress?: string | undefined;
 }
 
-/** Describes the first error among the doctor's findings. */
-function firstError(findings: readonly Finding[]): string | undefined {
-  const error = findings.find(({ state }) => state === 'error');
-  return error && `${error.what} (${error.evidence}). ${plainText(error.fix ?? '')}`;
-}
-
 export function createChecks(options: CheckOptions): CredentialChecks {
   const { log, slackApiUrl, clock, version, gitAddress, env = {} } = options;
-  const { fetch } = slackProxyOptions(proxyFromVariables(slackApiUrl ?? 'https://slack.com', env));
-  const problemOf = async (botToken: string | undefined, appToken?: string): Promise<string | undefined> => {
-    const mode = appToken === undefined ? 'http' : 'socket';
-    const people = new Map<string, string>();
-    const inspector = createSlackDoctorCheck({ botToken, appToken, mode, slackApiUrl, fetch, people, log });
-    return firstError(await inspector.inspect({ signal: options.signal, requestId: 'init' }));
-  };
+  const { fetch } = slackRoute(slackApiUrl, env);
+  const problemOf = (botToken: string | undefined, appToken?: string): Promise<string | undefined> =>
+    findTokenProblem({ botToken, appToken, slackApiUrl, fetch, log }, options.signal);
   let acceptedBotToken: (() => string) | undefined;
   return {
     async slackMembers(token) {
@@ -77,7 +65,7 @@ export function createChecks(options: CheckOptions): CredentialChecks {
         version,
       });
       try {
-        const problem = firstError(await adapter.inspector().inspect(call));
+        const problem = describeFirstError(await adapter.inspector().inspect(call));
         return problem === undefined
           ? { answer: { canProtect: await adapter.canProtect(call) } }
           : { problem };

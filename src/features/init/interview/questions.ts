@@ -15,10 +15,10 @@ import { describeGitPermissions } from '../../../core/ports/git-permissions.ts';
 import { quote } from '../../../core/sanitize.ts';
 import type { SecretValue } from '../../../core/secret-value.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
+import { slackAppLink } from '../../../setup/slack-app.ts';
 import { isCommit } from '../chart-source.ts';
 import type { GitApp, GitBase, GitRemote } from '../configuration.ts';
 import type { Checked, Prompt } from './prompt.ts';
-import { slackAppLink } from './slack-app.ts';
 
 /** A full member of the Slack workspace. */
 export interface Person {

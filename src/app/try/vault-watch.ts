@@ -1,0 +1,78 @@
+/** Watches the one Vault address that the laptop has. It writes nothing, and polls without a token. */
+
+import type { Call } from '../../core/async/call.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { Replica, Vault } from '../../core/ports/vault.ts';
+
+/** `down` is a node that answers, but is sealed or not initialised. `another` has a different cluster ID. */
+export type Sight = 'unsealed' | 'down' | 'unseen' | 'another';
+
+export interface Observation {
+  readonly sight: Sight;
+  readonly node: Replica;
+}
+
+export type VaultNews =
+  | (Observation & { readonly kind: 'changed'; readonly since: number; readonly wasDown: boolean })
+  | { readonly kind: 'paused'; readonly since: number; readonly until: number };
+
+export const pollMs = 1_500;
+
+/** A short gap in the Wi-Fi isn't reported. */
+const pollsToConfirm = 3;
+
+/** A longer time between two polls means that the laptop slept, or the process was suspended. */
+const maxGapMs = 60_000;
+
+export class VaultWatch {
+  readonly #vault: Pick<Vault, 'replicas'>;
+  readonly #clock: Pick<Clock, 'now'>;
+  #clusterId: string | undefined;
+  #reported: Sight = 'unsealed';
+  #wasDown = false;
+  #streak: { readonly sight: Sight; readonly since: number; readonly polls: number } | undefined;
+  #polledAt: number | undefined;
+
+  constructor(vault: Pick<Vault, 'replicas'>, clock: Pick<Clock, 'now'>) {
+    this.#vault = vault;
+    this.#clock = clock;
+  }
+
+  /** Asks Vault now. The first cluster ID that it reports is the trial's. */
+  async look(call: Call): Promise<Observation> {
+    const [node] = await this.#vault.replicas(call);
+    if (node === undefined) throw new Error('A Vault has at least one address');
+    return { node, sight: this.#sightOf(node) };
+  }
+
+  #sightOf({ state, clusterId }: Replica): Sight {
+    if (state === 'sealed' || state === 'uninitialised') return 'down';
+    if (state === 'unreachable' || !clusterId) return 'unseen';
+    this.#clusterId ??= clusterId;
+    return clusterId === this.#clusterId ? 'unsealed' : 'another';
+  }
+
+  /** Returns what the person should be told since the last poll. */
+  async poll(call: Call): Promise<readonly VaultNews[]> {
+    const seen = await this.look(call);
+    const now = this.#clock.now();
+    const last = this.#polledAt ?? now;
+    this.#polledAt = now;
+    if (now - last > maxGapMs) {
+      this.#streak = undefined;
+      return [{ kind: 'paused', since: last, until: now }];
+    }
+    const before = this.#streak?.sight === seen.sight ? this.#streak : { since: now, polls: 0 };
+    this.#streak = { sight: seen.sight, since: before.since, polls: before.polls + 1 };
+    return this.#streak.polls < pollsToConfirm ? [] : this.#report(seen, before.since);
+  }
+
+  #report(seen: Observation, since: number): readonly VaultNews[] {
+    if (seen.sight === this.#reported) return [];
+    const wasDown = this.#wasDown;
+    this.#reported = seen.sight;
+    // A port-forward often dies between a seal and its end, which still needs its all-clear.
+    this.#wasDown = seen.sight === 'down' || (wasDown && seen.sight !== 'unsealed');
+    return [{ ...seen, kind: 'changed', since, wasDown }];
+  }
+}

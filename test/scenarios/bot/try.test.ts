@@ -38,7 +38,8 @@ async function open({ onTestFinished }: TestContext, env: Record<string, string>
     for (const each of trials) each.kill();
     if (process.env['SHOW_CHAT'])
       console.log(trials.map((each) => each.screen()).join('\n'), trials[0]?.chat());
-    await Promise.all([world.close(), link.close()]);
+    link.close();
+    await world.close();
     rmSync(home, { recursive: true });
   });
   const writes = () =>

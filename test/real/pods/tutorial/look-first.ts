@@ -55,7 +55,7 @@ interface AuditEvent {
   readonly request?: { readonly operation: string; readonly path: string };
 }
 
-async function readEvents(file: string): Promise<readonly AuditEvent[]> {
+export async function readEvents(file: string): Promise<readonly AuditEvent[]> {
   const lines = (await readFile(file, 'utf8')).split('\n').slice(0, -1);
   return lines.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line));
 }

@@ -15,6 +15,7 @@ import { vaultCall } from '../../support.ts';
 import { externalSecretManifest, scripts, workloadManifest } from '../app-manifests.ts';
 import { type App, openApps } from '../apps.ts';
 import { listPods, valueIn } from '../pod.ts';
+import { tryInSlack } from './trial.ts';
 
 const rotation = (app: App): string => `secret rotate ${app.id} TOKEN --own-login`;
 
@@ -112,6 +113,7 @@ export async function prepareOwnLogin(
         recoverFromCrash(person),
         surviveKill(person),
       ]);
+      await tryInSlack(cluster, { program, folder, login: { ...login, VAULT_TOKEN: token } });
     },
     async withTheBot(person: NewUser): Promise<void> {
       const refusal = await person.type(cli(`${rotation(healthy)} --yes`));

@@ -21,9 +21,9 @@ import { prepareOwnLogin } from './own-login.ts';
 import { chartUrl, mockSlackValues, provideShell, provideVault } from './prerequisites.ts';
 import { deployServers, type ProvableSecret } from './servers.ts';
 
-test('the tutorial leads to a green doctor, and to rotations that five real servers confirm', async ({
-  skip,
-}) => {
+test('the tutorial leads to a green doctor, and to rotations that five real servers confirm', {
+  timeout: 1_200_000,
+}, async ({ skip }) => {
   skip(whySkipped !== false, String(whySkipped));
   const cluster = openPodCluster();
   const processes = await openProcesses();

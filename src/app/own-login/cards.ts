@@ -165,12 +165,18 @@ export function sameVaultQuestion({ address, context, store }: Assumptions): str
   return `The cluster (${context}) reads from ${nameOfStore(store)}. Is that the same Vault as ${address}, for example through an Ingress or a port-forward?`;
 }
 
-export function vaultNotConfirmed({ address, context, store }: Assumptions): ChatelaineError {
+export function vaultNotConfirmed(
+  { address, context, store }: Assumptions,
+  wasAsked = false,
+): ChatelaineError {
+  const confirmation = wasAsked
+    ? 'run the command again, and answer yes'
+    : `add --store-address ${quoteForShell(withoutLogin(store.server))}`;
   return errorBeforeChange({
     code: 'config-invalid',
     activity: 'checking the address of Vault',
     problem: `nothing shows that ${address} is the Vault that the context ${context} reads as ${nameOfStore(store)}`,
-    next: `If they are different Vaults, correct VAULT_ADDR or --context. If they are the same, add --store-address ${quoteForShell(withoutLogin(store.server))}.`,
+    next: `If they are different Vaults, correct VAULT_ADDR or --context. If they are the same, ${confirmation}.`,
   });
 }
 

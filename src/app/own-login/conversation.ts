@@ -51,6 +51,8 @@ export interface Conversation {
   readonly withAccess: (card: Card, isAsked: boolean) => Card;
   /** Throws unless the Vault is known to be this cluster's. May ask. */
   confirmVault(): Promise<void>;
+  /** Shows the answer to an offered undo, unless that is an operation's result. */
+  showUndoAnswer(card: Card): void;
   /** The last check before a change. */
   beforeChange(request: DispatchRequest): Promise<void>;
 }
@@ -306,7 +308,7 @@ async function offerUndo(
   // Once the undo has written, its own result says what to do, and the advice to undo is outdated.
   if (questions.isBrief && writtenVersion(answer) === undefined)
     questions.show(restOfResult(answer.card === noUndoOffered ? withoutUndo(result) : result));
-  if (answer.card !== undefined) questions.show(answer.card);
+  if (answer.card !== undefined) conversation.showUndoAnswer(answer.card);
 }
 
 function writtenVersion({ operationCard, facts }: CommandReply): number | undefined {

@@ -1,7 +1,7 @@
 /** Starts the CLI with `--own-login` and no configuration file: the bot's engine, with the user's own credentials. */
 
 import type { FileValue, ValueFiles } from '../../changes/entry/terminal.ts';
-import type { CommandReply } from '../../core/cards/card.ts';
+import type { Card, CommandReply } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 import { type CliOptions, clusterFlags, type OwnLoginFlags } from '../../interfaces/terminal/command-line.ts';
@@ -33,6 +33,8 @@ export interface OwnLoginOptions extends ReadOnlyOptions, OwnLoginFlags {
   readonly questions: Questions;
   readonly readValueFile: ValueFiles['read'];
   readonly runWrite: RunWrite;
+  /** Gets the answer to an offered undo, which isn't part of the command's reply. */
+  readonly onUndoAnswer?: (card: Card) => void;
 }
 
 /** A sync, a restart and an undo together rarely take longer. */
@@ -66,6 +68,10 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     gate,
     yes,
     isGuided,
+    showUndoAnswer(card) {
+      questions.show(card);
+      options.onUndoAnswer?.(card);
+    },
     withAccess: (card, isAsked) => withAccess(card, assumed, isAsked),
     async checkPlan(request, steps) {
       const wayBack = await checkPlan({ ...runner, surveyor, call }, steps);

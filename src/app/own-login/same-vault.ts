@@ -32,7 +32,7 @@ export async function confirmVault(assumed: Assumptions, check: VaultCheck, call
   if (storeAddress !== undefined || !questions.hasPerson) throw vaultNotConfirmed(assumed);
   const answer = await locateAnswer(env, await identify(assumed, check, call));
   if (answer?.isSaved) return;
-  if (!(await questions.confirm(sameVaultQuestion(assumed)))) throw vaultNotConfirmed(assumed);
+  if (!(await questions.confirm(sameVaultQuestion(assumed)))) throw vaultNotConfirmed(assumed, true);
   if (answer !== undefined) await save(answer, questions);
 }
 

@@ -18,20 +18,27 @@ export function alertCard(news: VaultNews, storeUrl: string): Card {
   if (news.kind === 'paused')
     return {
       state: 'warning',
-      title: 'Nothing watched Vault while this laptop was asleep',
+      title: 'Nothing watched Vault while the trial was paused',
       lines: [
-        ['The trial didn’t run from ', timeOf(news.since), ' to ', timeOf(news.until), '.'],
-        'It has missed any seal and any command in that time, and is watching again now.',
+        [
+          'The laptop was asleep, or the trial was suspended, from ',
+          timeOf(news.since),
+          ' to ',
+          timeOf(news.until),
+          '.',
+        ],
+        'The trial has missed any seal and any command in that time.',
       ],
       actions: [showVaultStatus],
     };
-  const card = blindCard(news, storeUrl) ?? (news.sight === 'down' ? outageCard(news.node) : allClear(news));
+  const card = news.sight === 'unsealed' ? allClear(news) : problemCard(news, storeUrl);
   // Slack may have been out of reach too, so the message can be late.
   return { ...card, lines: [...(card.lines ?? []), ['First seen at ', timeOf(news.since), '.']] };
 }
 
-/** Returns undefined unless the laptop has lost sight of the trial's Vault. */
-export function blindCard({ sight, node }: Observation, storeUrl: string): Card | undefined {
+/** For any sight but `unsealed`. */
+export function problemCard({ sight, node }: Observation, storeUrl: string): Card {
+  if (sight === 'down') return outageCard(node);
   if (sight === 'another')
     return {
       state: 'warning',
@@ -40,7 +47,6 @@ export function blindCard({ sight, node }: Observation, storeUrl: string): Card 
         'Its cluster ID has changed, so the trial neither shows nor changes anything. Point your port-forward back, or start a new trial.',
       ],
     };
-  if (sight !== 'unseen') return undefined;
   return {
     state: 'warning',
     title: 'Can’t see Vault from this laptop',

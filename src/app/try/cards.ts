@@ -1,7 +1,8 @@
 /** The wording of `chatelaine try`, apart from its alerts. */
 
 import { botCommand, type CommandName } from '../../core/cards/bot-command.ts';
-import type { Card, Inline } from '../../core/cards/card.ts';
+import type { Card, Inline, Text } from '../../core/cards/card.ts';
+import { withShownName } from '../../core/cards/command-names.ts';
 import type { Actor } from '../../core/names/names.ts';
 import type { Invocation } from '../../interfaces/dispatcher/command.ts';
 import { typedCommand } from '../../interfaces/dispatcher/help.ts';
@@ -32,6 +33,9 @@ export const slackUnreachable: Card = {
   lines: ['The trial keeps trying. Check that your network allows WebSocket connections.'],
 };
 
+export const sharedAppQuestion =
+  'Something else is connected to this Slack app, or was until a moment ago. If that is another bot, Slack would send each command to either of you. Continue anyway?';
+
 export function pairingCard(code: string): Card {
   return {
     state: 'waiting',
@@ -44,7 +48,7 @@ export function pairingCard(code: string): Card {
 
 export const pairingFailures: Readonly<Record<PairingFailure, string>> = {
   expired: 'The code has expired.',
-  'too-many-guesses': `Someone typed ${maxWrongGuesses} wrong codes in Slack, so the code no longer works.`,
+  'too-many-guesses': `Slack has received ${maxWrongGuesses} wrong codes, so the code no longer works.`,
 };
 
 export function guessCard(result: Exclude<GuessResult, 'paired'>): Card {
@@ -102,30 +106,34 @@ function anyOf(...names: readonly CommandName[]): readonly Inline[] {
   return names.flatMap((name, index) => [index === 0 ? '' : separator(index), botCommand(name)]);
 }
 
-/** The CLI's line repeats only the secret and its keys, because other arguments may be text that wasn't checked. */
-export function notOffered({ command, rawArgs }: Invocation, context: string): Card {
-  const { target, properties, scopes } = rawArgs;
-  const keys = command.name === 'secret new' ? undefined : properties;
-  const names = {
-    ...(target && { target, ...(keys && { properties: keys }) }),
-    ...(scopes && { scopes: ['NAME'] }),
-  };
-  const line = `${formatCommand(typedCommand(command, names).command)} --context ${quoteForShell(context)}`;
-  const inCli = ['run this in another terminal: ', { code: line }];
+/** Repeats no argument, because one of them may be a value. `flags` choose the trial's cluster. */
+export function notOffered({ command, rawArgs }: Invocation, flags: readonly string[]): Card {
+  const line = [formatCommand(`/${command.name}`), ...flags.map(quoteForShell)].join(' ');
+  const inCli = ['run ', { code: line }, ' in another terminal, with the same arguments.'];
   const needsBot = [
     'This needs the installed bot. To install it, run ',
     { code: 'chatelaine init' },
     ' in your GitOps repository.',
   ];
-  const lines =
-    command.name === 'secret new'
-      ? [needsBot, ['If an ExternalSecret is only waiting for its values, ', ...inCli]]
-      : [worksInCli({ command, rawArgs }) ? ['The CLI can do it, so ', ...inCli] : needsBot];
+  const advice: Readonly<Record<string, readonly Text[]>> = {
+    'secret new': [needsBot, ['If an ExternalSecret is only waiting for its values, ', ...inCli]],
+    'secret set': [
+      [
+        'To replace a vendor’s token, use ',
+        botCommand('secret rotate'),
+        ', which asks for it in your terminal.',
+      ],
+      ['For any other value, ', ...inCli, ' It asks for the value too.'],
+      'If you have typed a value here, Slack has seen it, so get a new one.',
+    ],
+  };
   return {
     state: 'failure',
     isQuiet: true,
     title: 'That isn’t part of the trial, so nothing was changed',
-    lines,
+    lines: advice[command.name] ?? [
+      worksInCli({ command, rawArgs }) ? ['The CLI can do it, so ', ...inCli] : needsBot,
+    ],
   };
 }
 
@@ -142,15 +150,25 @@ export const confirmInTerminal: Card = {
   ],
 };
 
+export const questionIsOpen: Card = { state: 'waiting', title: 'Your terminal is asking what to do next' };
+
+export const enterInTerminalLine =
+  'In a trial, run this without --dry-run, and enter the new value in your terminal.';
+
 export const changeIsOpen: Card = {
   state: 'failure',
   isQuiet: true,
   title: 'Another change is still open in your terminal',
-  lines: ['A trial makes one change at a time. Send this command again when that one has ended.'],
+  lines: [
+    'A trial makes one change at a time. Answer any question in the terminal, or wait for the result, and then send this command again.',
+  ],
 };
 
 export function askedInSlack({ actor, command, rawArgs }: Invocation & { readonly actor: Actor }): Card {
-  return { state: 'info', title: `@${actor.name} asked in Slack: ${typedCommand(command, rawArgs).command}` };
+  return {
+    state: 'info',
+    title: `@${actor.name} asked in Slack: /${withShownName(typedCommand(command, rawArgs).line)}`,
+  };
 }
 
 const notWatchedLine =

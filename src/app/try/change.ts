@@ -17,7 +17,7 @@ import { openOwnLoginMode } from '../own-login/own-login.ts';
 import { withoutUndo } from '../own-login/screen.ts';
 import { withRunner } from '../run/runner.ts';
 import { questionsFor, styleFor } from '../run/screen.ts';
-import { askedInSlack, notWatched, readyForMore } from './cards.ts';
+import { askedInSlack, notWatched, questionIsOpen, readyForMore } from './cards.ts';
 import type { DirectMessages } from './direct-messages.ts';
 import { anotherCluster, notInTrial } from './errors.ts';
 import { Mirror } from './mirror.ts';
@@ -43,7 +43,6 @@ export async function runChange(context: ChangeContext, request: DispatchRequest
   const keepsNewValue = request.rawArgs['rollback'] === false;
   const options = { ...context.options, ownLogin: { yes: false, storeAddress: undefined, keepsNewValue } };
   const open = (signal: AbortSignal): Questions => questionsFor(options, signal);
-  const questions = expiringQuestions({ ...context, clock: systemClock, open });
   const { formatCommand: forShell = formatCommand } = styleFor(options);
   const mirror = new Mirror(context.messages, (given) => {
     const card = { ...(keepsNewValue ? withoutUndo(given) : given), askedBy: request.actor };
@@ -51,6 +50,8 @@ export async function runChange(context: ChangeContext, request: DispatchRequest
     // Slack's commands and buttons end with the trial.
     return context.ending.aborted ? renderBotCommandsInCard({ ...told, actions: [] }, forShell) : told;
   });
+  const onAsk = (): void => mirror.postIfStarted(questionIsOpen);
+  const questions = expiringQuestions({ ...context, clock: systemClock, open, onAsk });
   questions.show(askedInSlack(request));
   const reply = await runAsCli({ ...context, options }, request, questions, mirror).catch(
     (error: unknown) => {
@@ -65,10 +66,10 @@ export async function runChange(context: ChangeContext, request: DispatchRequest
   if (!context.ending.aborted) questions.show(readyForMore(reply.operationCard !== undefined));
 }
 
-/** Nothing of one change outlives it: not its write gate, an entered value, or an answer about the Vault. */
+/** Nothing of one change outlives it: neither its write gate nor an entered value. */
 async function runAsCli(
   { options, server, stopped, recheck }: ChangeContext & { readonly options: Required<CliOptions> },
-  { command, rawArgs }: DispatchRequest,
+  { command, rawArgs, actor }: DispatchRequest,
   questions: Questions,
   mirror: Mirror,
 ): Promise<CommandReply> {
@@ -86,6 +87,7 @@ async function runAsCli(
     questions,
     readValueFile: refuse,
     runWrite: refuse,
+    onUndoAnswer: (card) => mirror.finish(card),
   });
   // An alert may be printed at any time, so the progress can't be redrawn.
   const style = styleFor(options);
@@ -100,7 +102,7 @@ async function runAsCli(
     dispatcher.run({
       command,
       rawArgs,
-      actor: localActor('terminal'),
+      actor: { ...localActor('terminal'), name: actor.name },
       replyTo: { surface: 'terminal' },
       deliveryId: randomUUID(),
       signal: stopped,

@@ -7,7 +7,7 @@ import { errorCard } from '../../core/cards/error-card.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
 import type { Vault } from '../../core/ports/vault.ts';
 import type { Assumptions } from '../read-only/answers.ts';
-import { blindCard } from './alerts.ts';
+import { problemCard } from './alerts.ts';
 import { botInstalled, findVaultError, loginExpired } from './errors.ts';
 import type { VaultWatch } from './vault-watch.ts';
 
@@ -44,10 +44,18 @@ export async function assertCanChange(surroundings: Surroundings, call: Call): P
   if (error !== undefined) throw error;
 }
 
-/** Returns the answer to give instead of a view. The token isn't sent until the cluster ID has matched. */
-export async function findObstacle(surroundings: Surroundings, call: Call): Promise<Card | undefined> {
+/**
+ * Returns the answer to give instead of a view. Threat: the view sends the token to another Vault. A sealed one doesn't
+ * report its cluster ID, so it only gets `vault unseal`, which needs no token.
+ */
+export async function findObstacle(
+  surroundings: Surroundings,
+  call: Call,
+  command?: string,
+): Promise<Card | undefined> {
   const seen = await surroundings.watch.look(call);
-  if (seen.sight !== 'unsealed') return blindCard(seen, surroundings.assumed.store.server);
+  if (seen.sight === 'down' && command === 'vault unseal') return undefined;
+  if (seen.sight !== 'unsealed') return problemCard(seen, surroundings.assumed.store.server);
   return (await isLoggedOut(surroundings, call)) ? errorCard(loginExpired()) : undefined;
 }
 

@@ -56,7 +56,7 @@ export class DirectMessages {
     const { clock, onLost } = this.#options;
     const call = { signal: this.#closed.signal, requestId: 'try' };
     this.#queue = this.#queue
-      .then(() => retryWhileUnavailable(clock, call, () => send(call), { also: ['slack-unreachable'] }))
+      .then(() => retryWhileUnavailable(clock, call, () => send(call)))
       .catch(() => {
         if (card.state !== 'working') onLost(card);
       });

@@ -12,8 +12,17 @@ import type {
 import { localActor } from '../../interfaces/terminal/local-actor.ts';
 import { withMoreLines } from '../own-login/cards.ts';
 import { adaptArguments } from '../own-login/conversation.ts';
+import { findAssumed } from '../own-login/next-steps.ts';
 import { type Assumptions, describeLimits } from '../read-only/answers.ts';
-import { guessCard, notOffered, notPaired, notYours, oneAddressLine, welcomeCard } from './cards.ts';
+import {
+  enterInTerminalLine,
+  guessCard,
+  notOffered,
+  notPaired,
+  notYours,
+  oneAddressLine,
+  welcomeCard,
+} from './cards.ts';
 import { offeredAs } from './offered.ts';
 import type { Pairing } from './pairing.ts';
 
@@ -22,8 +31,9 @@ interface TrialParts {
   readonly views: Dispatcher;
   readonly pairing: Pick<Pairing, 'person' | 'guess'>;
   readonly assumed: Assumptions;
+  readonly clusterFlags: readonly string[];
   /** Returns the answer to give instead of a view, which would blame Vault for the laptop's problem. */
-  readonly findObstacle: (call: Call) => Promise<Card | undefined>;
+  readonly findObstacle: (call: Call, command?: string) => Promise<Card | undefined>;
   /** Returns at once, with the answer for Slack. */
   readonly startChange: (request: DispatchRequest) => Card;
 }
@@ -38,7 +48,7 @@ export function trialDispatcher(parts: TrialParts): Dispatcher {
     return pairing.person.id === id ? undefined : notYours(pairing.person);
   }
   const refuse = (request: Invocation & { readonly actor: Actor }): Card | undefined =>
-    refusePerson(request.actor) ?? (offeredAs(request) ? undefined : notOffered(request, assumed.context));
+    refusePerson(request.actor) ?? (offeredAs(request) ? undefined : notOffered(request, parts.clusterFlags));
   /** No form opens for a command that would be refused. */
   function parseFor(actor: Actor, parse: () => ParseResult): ParseResult {
     const stranger = refusePerson(actor);
@@ -90,10 +100,15 @@ async function showView(
   request: DispatchRequest,
 ): Promise<CommandReply> {
   const { command, signal, deliveryId } = request;
-  const obstacle = await findObstacle({ signal, requestId: deliveryId });
+  const obstacle = await findObstacle({ signal, requestId: deliveryId }, command.name);
   if (obstacle !== undefined) return { card: obstacle };
   const reply = await views.run(isReadOnly(command) ? request : asInTerminal(request));
-  const limits = [...(command.name.startsWith('vault ') ? [oneAddressLine] : []), ...describeLimits(assumed)];
+  const needsValue = findAssumed(request, reply)?.assumption.how === 'enter';
+  const limits = [
+    ...(needsValue ? [enterInTerminalLine] : []),
+    ...(command.name.startsWith('vault ') ? [oneAddressLine] : []),
+    ...describeLimits(assumed),
+  ];
   return { ...reply, card: reply.card && withMoreLines(reply.card, limits) };
 }
 

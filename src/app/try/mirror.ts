@@ -38,6 +38,10 @@ export class Mirror {
     };
   }
 
+  postIfStarted(card: Card): void {
+    if (this.#shown.length > 0) this.#messages.post(card);
+  }
+
   /** Replaces the progress of an operation that was cut short, or else posts a new message. */
   finish(card: Card): void {
     const unfinished = this.#shown.findLast((each) => each.card.state === 'working');

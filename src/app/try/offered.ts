@@ -15,7 +15,7 @@ const everyChange = ['target', 'plan', 'dryRun'] as const;
  * Threat: a stolen Slack account names a file on the laptop, a context or an address, which is used before any
  * question is asked. So a new command or flag only works in a trial once it is listed here.
  */
-const offered: Offered = {
+export const offered: Offered = {
   'secret list': ['namespace', 'overdue', 'failing', 'expiring', 'unmanaged', 'unread', 'sort'],
   'secret todo': ['namespace', 'kind', 'dismissed'],
   'secret status': ['target'],

@@ -5,8 +5,8 @@ import { isKnownError } from '../../core/errors.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';
 import { unanswered } from './errors.ts';
 
-/** A value gets longer, because the person may first have to create it at its vendor. */
-export const answerTimeoutMs = { question: 5 * 60_000, value: 15 * 60_000 } as const;
+/** The prompt for a value is part of a command, which has 15 minutes in all. */
+export const answerTimeoutMs = 5 * 60_000;
 
 interface QuestionSource {
   /** Opens the terminal's questions. The signal ends an open one. */
@@ -16,19 +16,18 @@ interface QuestionSource {
   readonly ending: AbortSignal;
   /** Called for Ctrl-C or Ctrl-D at a question, where the terminal sends no signal. */
   readonly stop: () => void;
+  readonly onAsk?: () => void;
   /** Throws if an answer must not be acted on, because something has changed while the question was open. */
   readonly recheck: () => Promise<void>;
 }
 
-export function expiringQuestions({ open, clock, ending, stop, recheck }: QuestionSource): Questions {
-  async function ask<Answer>(
-    timeoutMs: number,
-    put: (questions: Questions) => Promise<Answer>,
-  ): Promise<Answer> {
-    const expiresAt = clock.now() + timeoutMs;
+export function expiringQuestions({ open, clock, ending, stop, recheck, onAsk }: QuestionSource): Questions {
+  async function ask<Answer>(put: (questions: Questions) => Promise<Answer>): Promise<Answer> {
+    onAsk?.();
+    const expiresAt = clock.now() + answerTimeoutMs;
     const [expiry, answered] = [new AbortController(), new AbortController()];
-    clock.sleep(timeoutMs, answered.signal).then(
-      () => expiry.abort(unanswered(timeoutMs)),
+    clock.sleep(answerTimeoutMs, answered.signal).then(
+      () => expiry.abort(unanswered(answerTimeoutMs)),
       () => undefined,
     );
     const signal = AbortSignal.any([ending, expiry.signal]);
@@ -41,14 +40,14 @@ export function expiringQuestions({ open, clock, ending, stop, recheck }: Questi
       .finally(() => answered.abort());
     if (!answer) return answer;
     // The timer stands still while a laptop sleeps.
-    if (clock.now() >= expiresAt) throw unanswered(timeoutMs);
+    if (clock.now() >= expiresAt) throw unanswered(answerTimeoutMs);
     await recheck();
     return answer;
   }
   return {
     ...open(ending),
-    confirm: (...args) => ask(answerTimeoutMs.question, (questions) => questions.confirm(...args)),
-    choose: (choices) => ask(answerTimeoutMs.question, (questions) => questions.choose(choices)),
-    askHidden: (question) => ask(answerTimeoutMs.value, (questions) => questions.askHidden(question)),
+    confirm: (...args) => ask((questions) => questions.confirm(...args)),
+    choose: (choices) => ask((questions) => questions.choose(choices)),
+    askHidden: (question) => ask((questions) => questions.askHidden(question)),
   };
 }

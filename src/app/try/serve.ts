@@ -8,6 +8,7 @@ import type { Surface } from '../../core/ports/surface.ts';
 import { everyWhileLeading, supervise } from '../../engine/loops.ts';
 import type { Dispatcher, DispatchRequest } from '../../interfaces/dispatcher/dispatcher-interface.ts';
 import type { SlackAdapter } from '../../interfaces/slack/connect.ts';
+import { clusterFlags } from '../../interfaces/terminal/command-line.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';
 import { startOptions } from '../../process.ts';
 import type { Assumptions } from '../read-only/answers.ts';
@@ -19,6 +20,7 @@ import {
   pairedCard,
   pairingCard,
   pairingFailures,
+  sharedAppQuestion,
   slackUnreachable,
 } from './cards.ts';
 import { type ChangeContext, runChange } from './change.ts';
@@ -67,9 +69,17 @@ export async function serveTrial(trial: Trial, slack: SlackAdapter): Promise<voi
   };
   const loops = [repeat('looking for an installed bot', botPollMs, (call) => assertNoBotYet(trial, call))];
   try {
-    const findViewObstacle = (call: Call): Promise<Card | undefined> => findObstacle(trial, call);
-    await slack.start(trialDispatcher({ ...trial, pairing, startChange, findObstacle: findViewObstacle }));
+    await slack.start(
+      trialDispatcher({
+        ...trial,
+        pairing,
+        startChange,
+        clusterFlags: clusterFlags(trial.options),
+        findObstacle: (call, command) => findObstacle(trial, call, command),
+      }),
+    );
     if (slack.health().connections === 0) questions.show(slackUnreachable);
+    if (slack.hasSeenOtherConnections() && !(await questions.confirm(sharedAppQuestion))) trial.stop();
     const person = await pair(trial, pairing);
     const messages = openMessages(trial, slack.surface, person);
     paired.resolve(messages);
@@ -86,6 +96,7 @@ export async function serveTrial(trial: Trial, slack: SlackAdapter): Promise<voi
 
 async function pair({ questions, ending, grant, stop }: Trial, pairing: Pairing): Promise<Actor> {
   for (;;) {
+    ending.throwIfAborted();
     const result = await pairing.offerCode((code) => questions.show(pairingCard(code)), ending);
     if (typeof result !== 'string') {
       grant(result);
@@ -93,7 +104,6 @@ async function pair({ questions, ending, grant, stop }: Trial, pairing: Pairing)
       return result;
     }
     if (!(await questions.confirm(`${pairingFailures[result]} Show a new code?`))) stop();
-    ending.throwIfAborted();
   }
 }
 

@@ -44,6 +44,8 @@ export async function runTrial(given: CliOptions): Promise<number> {
     onBotInstalled: (error) => byBot.abort(error),
     lastCard: () => (byBot.signal.aborted ? endedByBot : endedByPerson),
   };
+  // Closing the terminal's window must not leave Slack expecting a result or alerts.
+  process.on('SIGHUP', lifetime.stop);
   try {
     await openTrial(given, lifetime, questions);
     questions.show(lifetime.lastCard());

@@ -16,6 +16,12 @@ export type VaultNews =
   | (Observation & { readonly kind: 'changed'; readonly since: number; readonly wasDown: boolean })
   | { readonly kind: 'paused'; readonly since: number; readonly until: number };
 
+interface Streak {
+  readonly sight: Sight;
+  readonly since: number;
+  readonly polls: number;
+}
+
 export const pollMs = 1_500;
 
 /** A short gap in the Wi-Fi isn't reported. */
@@ -30,7 +36,7 @@ export class VaultWatch {
   #clusterId: string | undefined;
   #reported: Sight = 'unsealed';
   #wasDown = false;
-  #streak: { readonly sight: Sight; readonly since: number; readonly polls: number } | undefined;
+  #streak: Streak | undefined;
   #polledAt: number | undefined;
 
   constructor(vault: Pick<Vault, 'replicas'>, clock: Pick<Clock, 'now'>) {
@@ -62,9 +68,16 @@ export class VaultWatch {
       this.#streak = undefined;
       return [{ kind: 'paused', since: last, until: now }];
     }
-    const before = this.#streak?.sight === seen.sight ? this.#streak : { since: now, polls: 0 };
+    const before = this.#streakFor(seen.sight) ?? { since: now, polls: 0 };
     this.#streak = { sight: seen.sight, since: before.since, polls: before.polls + 1 };
     return this.#streak.polls < pollsToConfirm ? [] : this.#report(seen, before.since);
+  }
+
+  /** Until a problem is reported, all kinds count together, because a node that keeps restarting alternates. */
+  #streakFor(sight: Sight): Streak | undefined {
+    const last = this.#streak?.sight;
+    const areProblems = this.#reported === 'unsealed' && last !== 'unsealed' && sight !== 'unsealed';
+    return last === sight || areProblems ? this.#streak : undefined;
   }
 
   #report(seen: Observation, since: number): readonly VaultNews[] {

@@ -19,10 +19,11 @@ export function openProcessOutput(
   packageRoot: string,
 ): ProcessOutput {
   const { stdout, stderr } = process;
-  // Ignore EPIPE: a program such as `head` may close the pipe early, and the command still has to finish its work.
-  stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE') throw error;
-  });
+  // A program such as `head` may close the pipe early, or a person the terminal. The command still has to finish its work.
+  for (const stream of [stdout, stderr])
+    stream.on('error', (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EPIPE' && !(error.code === 'EIO' && stream.isTTY)) throw error;
+    });
   // See https://no-color.org.
   const colours = stdout.isTTY && (env['NO_COLOR'] ?? '') === '';
   const program = programAsStarted(process.argv, env);

@@ -90,8 +90,8 @@ describe.runIf(process.platform === 'linux').concurrent('chatelaine try', () => 
 
     const values = ['vendor-token-one-A7', 'vendor-token-two-B8'];
     for (const [index, value] of values.entries()) {
-      const result = trial.expectMessage(index === 0 ? 'Version 3 is in Vault' : 'revoke the old one');
-      await trial.say(`/secret rotate network/external-dns api-token${index === 0 ? ' --no-restart' : ''}`);
+      const result = trial.expectMessage('Set api-token');
+      await trial.say('/secret rotate network/external-dns api-token');
       if (index === 0) await trial.answer(/same Vault/, 'y');
       await trial.answer(/You enter the value next/, 'y');
       await trial.answer(/Enter api-token/, value);
@@ -137,16 +137,18 @@ describe.runIf(process.platform === 'linux').concurrent('chatelaine try', () => 
       '/secret rotate media/*': 'needs the installed bot',
       '/secret leaked media/jellyfin api-key': 'chatelaine secret leaked',
       [`/secret set media/jellyfin api-key --from-file ${join(home, 'kubeconfig')} --dry-run`]:
-        'chatelaine secret set media/jellyfin api-key --context',
+        'chatelaine secret set --context playground',
+      '/secret set media/jellyfin api-key hunter2-correct': 'Slack has seen it',
     };
     for (const [line, advice] of Object.entries(refusals))
       expect((await trial.say(line)).text).toContain(advice);
     expect(trial.screen()).not.toContain('asked in Slack');
+    expect(trial.chat()).not.toContain('hunter2');
 
     const list = trial.expectMessage('media/jellyfin');
     await press(world, welcome.entry, 'List secrets');
     await list();
-    for (const line of [`${rotate} --dry-run`, '/secret undo media/jellyfin --dry-run'])
+    for (const line of [`${rotate} --dry-run`, '/secret undo media/jellyfin --version 6 --dry-run'])
       expect((await trial.say(line)).text).toContain('Dry run: nothing was changed');
     for (const line of ['/vault status', '/secret todo', '/secret status jellyfin', '/secret help'])
       await trial.say(line);
@@ -190,11 +192,11 @@ describe.runIf(process.platform === 'linux').concurrent('chatelaine try', () => 
     const key = 'network/external-dns api-token';
     await runCli(`secret policy ${key} --location external`);
     await runCli(`secret set ${key} --from-file kubeconfig`);
-    expect((await trial.say('/secret todo network')).text).toContain('Mark revoked');
+    expect((await trial.say('/secret todo network')).text).toContain('I revoked');
     await askFor(`/secret mark-revoked ${key}`);
     trial.type('y\r');
     await trial.shows(/Waiting for the next command/);
-    expect((await trial.say('/secret todo network')).text).not.toContain('Mark revoked');
+    expect((await trial.say('/secret todo network')).text).not.toContain('I revoked');
   });
 
   test('Ctrl-C during a change says what is open, with commands for the CLI', async (context) => {
@@ -212,12 +214,44 @@ describe.runIf(process.platform === 'linux').concurrent('chatelaine try', () => 
     expect(trial.chat()).not.toContain('🔄');
   });
 
+  test('closing the terminal during an offered undo still tells Slack what is open', async (context) => {
+    const { expect } = context;
+    const { trial, askFor, kubernetes, vault } = await openPaired(context);
+    kubernetes.setBehavior('network/external-dns', { crashes: 'on new value' });
+    await askFor('/secret rotate network/external-dns api-token');
+    const asking = trial.expectMessage('Your terminal is asking');
+    trial.type('y\r');
+    await trial.answer(/Enter api-token/, 'a-token-that-is-wrong');
+    await asking();
+    await trial.answer(/Put the old value/, 'y');
+    await expect.poll(() => vault.read('network/external-dns')?.version).toBe(4);
+    const ended = trial.expectMessage('The trial has ended');
+    trial.kill();
+    await ended();
+    expect(trial.chat()).toContain('interrupted after the change had started');
+    expect(trial.chat()).not.toContain('🔄');
+  });
+
+  test('asks before it shares a Slack app', async (context) => {
+    const { expect } = context;
+    const { start, slack } = await openPaired(context);
+    await expect.poll(() => slack.connections).toBe(2);
+    const second = start();
+    await second.answer(/Something else is connected/, '');
+    expect(await second.exited).toBe(0);
+    expect(second.screen()).not.toContain('/secret pair');
+  });
+
   test('reports a seal, a dead port-forward and the all-clear', async (context) => {
     const { expect } = context;
-    const { trial, vault, link } = await openPaired(context);
+    const { trial, vault, link, received } = await openPaired(context);
     const sealed = trial.expectMessage('is sealed');
     for (const { name } of vault.replicas) vault.seal(name);
     expect((await sealed()).text).toMatch(/The Vault node at 127.0.0.1:\d+ is sealed.*bao operator unseal/s);
+    const before = received.length;
+    expect((await trial.say('/secret status jellyfin')).text).toContain('A trial only sees one address');
+    expect((await trial.say('/vault unseal')).text).toContain('bao operator unseal');
+    expect(received.slice(before).filter(({ headers }) => 'x-vault-token' in headers)).toEqual([]);
     const unseen = trial.expectMessage('Can’t see Vault from this laptop');
     link.cut('refused');
     expect((await unseen()).text).toContain('kubectl exec -n security svc/vault-active -- bao status');

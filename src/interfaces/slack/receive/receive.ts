@@ -32,6 +32,7 @@ export interface SlackReceiver {
   /** Slack may send a request to the connection that counts, so that only closes after `drain`. */
   checkConnections?(countPods: () => Promise<number>, drain: () => Promise<unknown>): Promise<void>;
   isAppShared?(): boolean;
+  hasSeenOtherConnections?(): boolean;
   /** Throws slack-refused if Slack refuses the token; while Slack is down, it keeps trying. */
   start(): Promise<void>;
   stop(): Promise<void>;
@@ -97,6 +98,7 @@ function receiveOverSockets(options: ReceiveOptions, appToken: string): SlackRec
       if (streak === 2) log.warn({ count: latest }, 'another installation may be using this Slack app');
     },
     isAppShared: () => streak >= 2,
+    hasSeenOtherConnections: () => latest >= connectionNames.length,
     async start() {
       await app.init();
       connections = connectionNames.map((name) =>

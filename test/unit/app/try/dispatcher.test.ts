@@ -50,7 +50,14 @@ function setUp(person: Actor | undefined, actor: Actor, asked: Invocation) {
   const findObstacle = vi.fn(async (): Promise<Card | undefined> => undefined);
   const guess = vi.fn(() => 'wrong' as const);
   const startChange = record('startChange', confirmInTerminal);
-  const trial = trialDispatcher({ views, pairing: { person, guess }, assumed, findObstacle, startChange });
+  const trial = trialDispatcher({
+    views,
+    pairing: { person, guess },
+    assumed,
+    clusterFlags: [],
+    findObstacle,
+    startChange,
+  });
   const request = { ...asked, actor, call };
   const methods = {
     parse: () => trial.parse([...asked.command.name.split(' '), target], actor),
@@ -112,7 +119,7 @@ test.for(['parse', 'parseFields', 'run', 'choices', 'prepareForm'] as const)(
   async (method) => {
     const unlisted = invocation('secret set');
     const { methods, reached } = setUp(alice, alice, unlisted);
-    expect(await methods[method]()).toEqual(refusals(notOffered(unlisted, assumed.context))[method]);
+    expect(await methods[method]()).toEqual(refusals(notOffered(unlisted, []))[method]);
     // The inner dispatcher has to parse a request before it can be refused.
     expect(reached).toEqual(method.startsWith('parse') ? [method] : []);
   },

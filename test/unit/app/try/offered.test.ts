@@ -1,9 +1,8 @@
 /** Which commands and arguments a trial accepts from Slack. */
 
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { commands } from '../../../../commands/index.ts';
-import { offeredAs } from '../../../../src/app/try/offered.ts';
+import { offeredAs, offered as table } from '../../../../src/app/try/offered.ts';
 import type { RawArguments } from '../../../../src/interfaces/dispatcher/arguments/raw.ts';
 
 const target = 'media/sonarr';
@@ -35,16 +34,8 @@ test('only these commands are offered', () => {
 });
 
 test('every listed argument is in its command’s schema', () => {
-  // The list isn't exported, so try every quoted word in its file.
-  const source = readFileSync(new URL('../../../../src/app/try/offered.ts', import.meta.url), 'utf8');
-  const words = [...new Set(source.match(/(?<=')\w+(?='[,\]])/g))];
-  const listed = offered.flatMap(({ name, args }) =>
-    words
-      .filter((key) => classify(name, { [key]: target }))
-      .map((key) => ({ name, key, isInSchema: key in args.shape })),
-  );
-  expect(listed).toContainEqual({ name: 'secret rotate', key: 'length', isInSchema: true });
-  expect(listed.filter(({ isInSchema }) => !isInSchema)).toEqual([]);
+  for (const { name, args } of offered)
+    expect(Object.keys(args.shape), name).toEqual(expect.arrayContaining(table[name]));
 });
 
 test.for(['fromFile', 'context', 'address'])('no command is offered with the argument %s', (key) => {

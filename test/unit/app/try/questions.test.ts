@@ -15,9 +15,9 @@ const choose: Ask = (questions) => questions.choose([choice]);
 const askHidden: Ask = (questions) => questions.askHidden('Value?');
 
 const kinds = [
-  { name: 'confirm', ask: confirm, timeoutMs: answerTimeoutMs.question, answer: true },
-  { name: 'choose', ask: choose, timeoutMs: answerTimeoutMs.question, answer: choice },
-  { name: 'askHidden', ask: askHidden, timeoutMs: answerTimeoutMs.value, answer: 'value' },
+  { name: 'confirm', ask: confirm, answer: true },
+  { name: 'choose', ask: choose, answer: choice },
+  { name: 'askHidden', ask: askHidden, answer: 'value' },
 ];
 
 const interrupted = errorBeforeChange({ code: 'stopping', activity: 'asking', problem: 'Ctrl-C', next: '' });
@@ -47,18 +47,18 @@ function openQuestion(ask: Ask) {
   return { wall, typed, ending, stop, recheck, outcome };
 }
 
-test.for(kinds)('an unanswered $name expires, without stopping the trial', async ({ ask, timeoutMs }) => {
+test.for(kinds)('an unanswered $name expires, without stopping the trial', async ({ ask }) => {
   const { outcome, stop } = openQuestion(ask);
-  expect(await outcome(timeoutMs - 1)).toBe('open');
+  expect(await outcome(answerTimeoutMs - 1)).toBe('open');
   expect(await outcome(1)).toMatchObject(expired);
   expect(stop).not.toHaveBeenCalled();
 });
 
-test.for(kinds)('an answer to $name is rechecked before it counts', async ({ ask, timeoutMs, answer }) => {
+test.for(kinds)('an answer to $name is rechecked before it counts', async ({ ask, answer }) => {
   const { wall, typed, recheck, outcome } = openQuestion(ask);
   await outcome();
   expect(recheck).not.toHaveBeenCalled();
-  wall.now = timeoutMs - 1;
+  wall.now = answerTimeoutMs - 1;
   typed.resolve(answer);
   expect(await outcome()).toBe(answer);
   expect(recheck).toHaveBeenCalledOnce();
@@ -66,7 +66,7 @@ test.for(kinds)('an answer to $name is rechecked before it counts', async ({ ask
 
 test('an answer doesn’t count if the laptop slept past the deadline', async () => {
   const { wall, typed, outcome } = openQuestion(confirm);
-  wall.now = answerTimeoutMs.question;
+  wall.now = answerTimeoutMs;
   typed.resolve(true);
   expect(await outcome()).toMatchObject(expired);
 });

@@ -35,6 +35,13 @@ test('short gaps aren’t reported, and don’t add up', async () => {
   for (const status of [active, unreachable, active, unreachable]) expect(await poll(status, 2)).toEqual([]);
 });
 
+test('a node that alternates between sealed and unreachable is reported', async () => {
+  const { poll } = setUp();
+  await poll(sealed, 1);
+  await poll(unreachable, 1);
+  expect(await poll(sealed, 1)).toMatchObject([{ sight: 'down', since: 0 }]);
+});
+
 test('each change is reported once, with the time of its first poll', async () => {
   const { poll } = setUp();
   expect(await poll(active, 10)).toEqual([]);

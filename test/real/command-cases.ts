@@ -75,6 +75,7 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'kubectl describe pod -n ${} ${}': { fill: [['default', 'asked']] },
   'kubectl delete pod -n ${} ${}': { fill: [['default', 'asked']] },
   'kubectl get pvc -n ${}': { fill: [['chatelaine']] },
+  'kubectl exec -n ${} ${} -- bao status': { fill: [['chatelaine', 'deploy/chatelaine']], fails: noNode },
   'kubectl exec -n ${} -it ${} -- bao operator init': {
     fill: [['chatelaine', 'deploy/chatelaine']],
     fails: noNode,

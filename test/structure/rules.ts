@@ -178,6 +178,10 @@ const greenWithoutVerdict = [
   'commands/secret/policy/one-secret.ts',
   'commands/secret/policy/scope.ts',
   'commands/secret/policy/changes.ts',
+  // A trial's all-clear, pairing and Slack tokens.
+  'src/app/try/alerts.ts',
+  'src/app/try/cards.ts',
+  'src/app/try/tokens.ts',
   // A person's confirmation was recorded.
   'commands/secret/dismiss.ts',
   'commands/secret/policy/own-value.ts',

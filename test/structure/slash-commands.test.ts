@@ -6,11 +6,11 @@ import { textsIn } from './shown-commands.ts';
 
 /**
  * The excluded directories write only to a terminal or into the documentation, where commands keep their default
- * names.
+ * names. A trial's Slack app has those names too.
  */
 const sources = readSources('src', 'commands').filter(
   ({ path }) =>
-    !['src/setup/config/', 'src/features/init/', 'src/interfaces/terminal/'].some((folder) =>
+    !['src/setup/config/', 'src/features/init/', 'src/interfaces/terminal/', 'src/app/try/'].some((folder) =>
       path.startsWith(folder),
     ),
 );

@@ -45,7 +45,7 @@ export const handlers: ReadonlyMap<string, Handler> = new Map<string, Handler>([
   ['docs', printManual],
   ['mcp', serveAgent],
   ['playground', refusePlayground],
-  ['try', runTrial],
+  ['try', (options) => runTrial(options, process.env)],
   ['write', writeValues],
   ...Object.entries(fromFeatures(({ terminalCommands }) => terminalCommands)).map(
     ([name, run]): [string, Handler] => [name, async (options) => run(sessionOf(name, options))],

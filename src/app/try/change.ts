@@ -26,6 +26,7 @@ import { expiringQuestions } from './questions.ts';
 export interface ChangeContext {
   /** They name the context that the trial started with. */
   readonly options: CliOptions;
+  readonly env: NodeJS.ProcessEnv;
   /** That context's API server. */
   readonly server: string;
   readonly messages: Pick<DirectMessages, 'post'>;
@@ -42,7 +43,7 @@ export interface ChangeContext {
 export async function runChange(context: ChangeContext, request: DispatchRequest): Promise<void> {
   const keepsNewValue = request.rawArgs['rollback'] === false;
   const options = { ...context.options, ownLogin: { yes: false, storeAddress: undefined, keepsNewValue } };
-  const open = (signal: AbortSignal): Questions => questionsFor(options, signal);
+  const questionsUntil = (signal: AbortSignal): Questions => questionsFor(options, signal);
   const { formatCommand: forShell = formatCommand } = styleFor(options);
   const mirror = new Mirror(context.messages, (given) => {
     const card = { ...(keepsNewValue ? withoutUndo(given) : given), askedBy: request.actor };
@@ -51,7 +52,7 @@ export async function runChange(context: ChangeContext, request: DispatchRequest
     return context.ending.aborted ? renderBotCommandsInCard({ ...told, actions: [] }, forShell) : told;
   });
   const onAsk = (): void => mirror.postIfStarted(questionIsOpen);
-  const questions = expiringQuestions({ ...context, clock: systemClock, open, onAsk });
+  const questions = expiringQuestions({ ...context, clock: systemClock, questionsUntil, onAsk });
   questions.show(askedInSlack(request));
   const reply = await runAsCli({ ...context, options }, request, questions, mirror).catch(
     (error: unknown) => {
@@ -68,7 +69,7 @@ export async function runChange(context: ChangeContext, request: DispatchRequest
 
 /** Nothing of one change outlives it: neither its write gate nor an entered value. */
 async function runAsCli(
-  { options, server, stopped, recheck }: ChangeContext & { readonly options: Required<CliOptions> },
+  { options, env, server, stopped, recheck }: ChangeContext & { readonly options: Required<CliOptions> },
   { command, rawArgs, actor }: DispatchRequest,
   questions: Questions,
   mirror: Mirror,
@@ -79,7 +80,7 @@ async function runAsCli(
     ...startOptions(),
     ...options.ownLogin,
     signal: stopped,
-    env: process.env,
+    env,
     folder: userFolder(),
     cluster: options.cluster,
     command: command.name,

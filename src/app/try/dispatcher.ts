@@ -106,7 +106,7 @@ async function showView(
   const needsValue = findAssumed(request, reply)?.assumption.how === 'enter';
   const limits = [
     ...(needsValue ? [enterInTerminalLine] : []),
-    ...(command.name.startsWith('vault ') ? [oneAddressLine] : []),
+    ...(['vault status', 'vault unseal'].includes(command.name) ? [oneAddressLine] : []),
     ...describeLimits(assumed),
   ];
   return { ...reply, card: reply.card && withMoreLines(reply.card, limits) };

@@ -10,7 +10,7 @@ export const answerTimeoutMs = 5 * 60_000;
 
 interface QuestionSource {
   /** Opens the terminal's questions. The signal ends an open one. */
-  readonly open: (signal: AbortSignal) => Questions;
+  readonly questionsUntil: (signal: AbortSignal) => Questions;
   readonly clock: Clock;
   /** Aborted when the trial ends. */
   readonly ending: AbortSignal;
@@ -21,7 +21,14 @@ interface QuestionSource {
   readonly recheck: () => Promise<void>;
 }
 
-export function expiringQuestions({ open, clock, ending, stop, recheck, onAsk }: QuestionSource): Questions {
+export function expiringQuestions({
+  questionsUntil,
+  clock,
+  ending,
+  stop,
+  recheck,
+  onAsk,
+}: QuestionSource): Questions {
   async function ask<Answer>(put: (questions: Questions) => Promise<Answer>): Promise<Answer> {
     onAsk?.();
     const expiresAt = clock.now() + answerTimeoutMs;
@@ -31,7 +38,7 @@ export function expiringQuestions({ open, clock, ending, stop, recheck, onAsk }:
       () => undefined,
     );
     const signal = AbortSignal.any([ending, expiry.signal]);
-    const answer = await put(open(signal))
+    const answer = await put(questionsUntil(signal))
       .catch((error: unknown) => {
         signal.throwIfAborted();
         if (isKnownError(error, 'stopping')) stop();
@@ -45,7 +52,7 @@ export function expiringQuestions({ open, clock, ending, stop, recheck, onAsk }:
     return answer;
   }
   return {
-    ...open(ending),
+    ...questionsUntil(ending),
     confirm: (...args) => ask((questions) => questions.confirm(...args)),
     choose: (choices) => ask((questions) => questions.choose(choices)),
     askHidden: (question) => ask((questions) => questions.askHidden(question)),

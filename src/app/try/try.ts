@@ -28,7 +28,7 @@ import { VaultWatch } from './vault-watch.ts';
 import { noOperations, openViews } from './views.ts';
 
 /** Ignores any configuration file, because it only uses the person's own logins. */
-export async function runTrial(given: CliOptions): Promise<number> {
+export async function runTrial(given: CliOptions, env: NodeJS.ProcessEnv): Promise<number> {
   if (given.words.length > 0) return printUsageError('try takes no arguments', 'try');
   if (!isInTerminal() || given.output !== 'text')
     return printUsageError('try needs a terminal, where you confirm each change', 'try');
@@ -38,6 +38,7 @@ export async function runTrial(given: CliOptions): Promise<number> {
   const ending = AbortSignal.any([stopped, byBot.signal]);
   const questions = questionsFor(given, ending);
   const lifetime: Lifetime = {
+    env,
     stopped,
     ending,
     stop: () => byPerson.abort(stoppedEarly()),
@@ -56,11 +57,11 @@ export async function runTrial(given: CliOptions): Promise<number> {
   return exitCodes.done;
 }
 
-type Lifetime = Pick<Trial, 'stopped' | 'ending' | 'stop' | 'onBotInstalled' | 'lastCard'>;
+type Lifetime = Pick<Trial, 'env' | 'stopped' | 'ending' | 'stop' | 'onBotInstalled' | 'lastCard'>;
 
 async function openTrial(given: CliOptions, lifetime: Lifetime, questions: Questions): Promise<void> {
-  const { ending, stopped } = lifetime;
-  const shell = { env: process.env, folder: userFolder(), cluster: given.cluster };
+  const { env, ending, stopped } = lifetime;
+  const shell = { env, folder: userFolder(), cluster: given.cluster };
   const { mode, own, ...access } = await openViews({
     ...startOptions(),
     ...shell,
@@ -83,7 +84,7 @@ async function openTrial(given: CliOptions, lifetime: Lifetime, questions: Quest
     questions.show(startCard(trial.assumed));
     await assertCanStart(trial, { signal: ending, requestId: 'try' });
     quietTerminal()?.silence();
-    const slack = await openSlack(questions, ending);
+    const slack = await openSlack(trial);
     await serveTrial(trial, {
       ...slack,
       surface: surfaceWithVaultCli(slack.surface, connections.productOf),
@@ -92,8 +93,7 @@ async function openTrial(given: CliOptions, lifetime: Lifetime, questions: Quest
   });
 }
 
-async function openSlack(questions: Questions, signal: AbortSignal): Promise<SlackAdapter> {
-  const { env } = process;
+async function openSlack({ env, questions, ending: signal }: Trial): Promise<SlackAdapter> {
   const slackApiUrl = env['SLACK_API_URL'];
   const route = { ...startOptions(), ...slackRoute(slackApiUrl, env), slackApiUrl };
   const { bot, app } = await obtainTokens({

@@ -40,9 +40,9 @@ function openQuestion(ask: Ask) {
     return { confirm: read, choose: read, askHidden: read } as unknown as Questions;
   }
   const clock = { ...timers, now: () => wall.now };
-  const settled = ask(expiringQuestions({ open, clock, ending: ending.signal, stop, recheck })).catch(
-    (error: unknown) => error,
-  );
+  const settled = ask(
+    expiringQuestions({ questionsUntil: open, clock, ending: ending.signal, stop, recheck }),
+  ).catch((error: unknown) => error);
   const outcome = (afterMs = 0) => Promise.race([settled, timers.advance(afterMs).then(() => 'open')]);
   return { wall, typed, ending, stop, recheck, outcome };
 }

@@ -81,13 +81,19 @@ function outageCard(node: Replica): Card {
   };
 }
 
+const standbyLine =
+  'It is a standby. If all nodes were sealed, they may need half a minute to elect a leader.';
+
 function allClear({ node, wasDown }: Extract<VaultNews, { kind: 'changed' }>): Card {
   return {
     state: 'success',
     title: wasDown
       ? `The Vault node at ${hostOf(node)} is unsealed again`
       : 'This laptop can see Vault again, and it is unsealed',
-    lines: ['Unlike the installed bot, a trial doesn’t check for lost data, or resync secrets that failed.'],
+    lines: [
+      ...(node.state === 'standby' ? [standbyLine] : []),
+      'Unlike the installed bot, a trial doesn’t check for lost data, or resync secrets that failed.',
+    ],
     actions: [{ label: 'List failing secrets', command: botCommand('secret list', { failing: true }) }],
   };
 }

@@ -52,7 +52,11 @@ export const pairingFailures: Readonly<Record<PairingFailure, string>> = {
 };
 
 export function guessCard(result: Exclude<GuessResult, 'paired'>): Card {
-  return { ...notPaired, title: result === 'wrong' ? 'That isn’t the code' : 'That code no longer works' };
+  const [title, next] =
+    result === 'wrong'
+      ? ['That isn’t the code', 'Copy the command from your terminal, and send it again.']
+      : ['That code no longer works', 'Your terminal offers a new one.'];
+  return { ...notPaired, title, lines: [next] };
 }
 
 export const notPaired: Card = {
@@ -60,7 +64,11 @@ export const notPaired: Card = {
   isQuiet: true,
   title: 'This trial isn’t paired with anyone yet',
   lines: [
-    ['If it is yours, follow the instructions in the terminal that runs ', { code: 'chatelaine try' }, '.'],
+    [
+      'If the trial is yours, follow the instructions in the terminal that runs ',
+      { code: 'chatelaine try' },
+      '.',
+    ],
   ],
 };
 
@@ -83,20 +91,25 @@ export function pairedCard({ name }: Actor): Card {
   };
 }
 
+const commandLines: readonly Text[] = [
+  ['To look around, run ', ...anyOf('secret list', 'secret status', 'secret todo'), '.'],
+  [
+    'To change a secret, run ',
+    ...anyOf('secret rotate', 'secret sync', 'secret undo', 'secret revoked'),
+    ', and confirm in your terminal.',
+  ],
+];
+
+/** The usual card lists commands that a trial would refuse. */
+export function unknownInTrial(usual: Card): Card {
+  return { ...usual, lines: commandLines, actions: [] };
+}
+
 export function welcomeCard(assumed: Assumptions): Card {
   return {
     state: 'info',
     title: 'Chatelaine is running on your laptop, as a trial',
-    lines: [
-      ...describeAccess(assumed),
-      ['To look around, run ', ...anyOf('secret list', 'secret status', 'secret todo'), '.'],
-      [
-        'To change a secret, run ',
-        ...anyOf('secret rotate', 'secret sync', 'secret undo', 'secret revoked'),
-        ', and confirm in your terminal.',
-      ],
-      'Results and seal alerts come as direct messages.',
-    ],
+    lines: [...describeAccess(assumed), ...commandLines, 'Results and seal alerts come as direct messages.'],
     actions: [{ label: 'List secrets', command: botCommand('secret list') }, showVaultStatus],
   };
 }
@@ -171,20 +184,17 @@ export function askedInSlack({ actor, command, rawArgs }: Invocation & { readonl
   };
 }
 
-const notWatchedLine =
+const nothingWatches =
   'Nothing watches the app after this result. The installed bot would report a later crash.';
 
 /** For the result of an operation. */
 export function notWatched(card: Card): Card {
-  return card.state === 'working' ? card : withMoreLines(card, [notWatchedLine]);
+  return card.state === 'working' ? card : withMoreLines(card, [nothingWatches]);
 }
 
-export function readyForMore(hadOperation: boolean): Card {
-  return {
-    state: 'info',
-    title: 'Waiting for the next command from Slack',
-    lines: hadOperation ? [notWatchedLine] : [],
-  };
+export function readyForMore(hadOperation: boolean): readonly Card[] {
+  const titles = [...(hadOperation ? [nothingWatches] : []), 'Waiting for the next command from Slack'];
+  return titles.map((title) => ({ state: 'info', title }));
 }
 
 export function notDelivered({ title }: Card): Card {

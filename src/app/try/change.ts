@@ -64,7 +64,8 @@ export async function runChange(context: ChangeContext, request: DispatchRequest
   if (reply.card !== undefined) questions.show(reply.card);
   const last: readonly Card[] = [...(reply.card ? [reply.card] : []), ...revocationCards(reply)];
   for (const card of last) mirror.finish(card);
-  if (!context.ending.aborted) questions.show(readyForMore(reply.operationCard !== undefined));
+  if (context.ending.aborted) return;
+  for (const card of readyForMore(reply.operationCard !== undefined)) questions.show(card);
 }
 
 /** Nothing of one change outlives it: neither its write gate nor an entered value. */

@@ -21,6 +21,7 @@ import {
   notPaired,
   notYours,
   oneAddressLine,
+  unknownInTrial,
   welcomeCard,
 } from './cards.ts';
 import { offeredAs } from './offered.ts';
@@ -53,7 +54,9 @@ export function trialDispatcher(parts: TrialParts): Dispatcher {
   function parseFor(actor: Actor, parse: () => ParseResult): ParseResult {
     const stranger = refusePerson(actor);
     const parsed = stranger ? answer(stranger) : parse();
-    const refusal = parsed.kind === 'answer' ? undefined : refuse({ ...parsed, actor });
+    if (parsed.kind === 'answer')
+      return parsed.code === 'unknown-command' ? answer(unknownInTrial(parsed.card)) : parsed;
+    const refusal = refuse({ ...parsed, actor });
     return refusal ? answer(refusal) : parsed;
   }
   function pair(actor: Actor, code: string): Card {

@@ -12,7 +12,6 @@ import {
   printUsageError,
   quietTerminal,
   startOptions,
-  terminal,
   userFolder,
 } from '../../process.ts';
 import { findTokenProblem, slackRoute } from '../connect/slack-tokens.ts';
@@ -99,7 +98,8 @@ async function openSlack({ env, questions, ending: signal }: Trial): Promise<Sla
   const { bot, app } = await obtainTokens({
     env,
     questions,
-    write: terminal.writeError,
+    // Unlike the terminal's own writer, this adds no footnote about the manifest.
+    write: (text) => void process.stderr.write(text),
     findProblem: (botToken, appToken) => findTokenProblem({ ...route, botToken, appToken }, signal),
   });
   return connectSlack({

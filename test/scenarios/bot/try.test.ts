@@ -134,6 +134,7 @@ describe.runIf(process.platform === 'linux').concurrent('chatelaine try', () => 
     const refusals = {
       '/secret freeze all --reason test': 'needs the installed bot',
       '/secret new media/fresh TOKEN': 'needs the installed bot',
+      '/secret change media/jellyfin': 'To change a secret, run',
       '/secret rotate media/*': 'needs the installed bot',
       '/secret leaked media/jellyfin api-key': 'chatelaine secret leaked',
       [`/secret set media/jellyfin api-key --from-file ${join(home, 'kubeconfig')} --dry-run`]:

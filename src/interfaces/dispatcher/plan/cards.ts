@@ -190,7 +190,7 @@ function detailsOf(step: PlanStep): readonly Detail[] {
     step.isFrozen && 'only if the freeze ends first',
     ...Object.entries(settings).map(([flag, value]) =>
       step.action === 'write' && flag === 'location' && value === 'vault-only'
-        ? 'later rotations won’t ask'
+        ? 'recording that any new value works'
         : `${flag}: ${value}`,
     ),
   ];

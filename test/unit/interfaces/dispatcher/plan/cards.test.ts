@@ -21,5 +21,5 @@ test('the plan of a rotation says that its answer will be saved', async () => {
   harness.vault.put('shop/web', { flavour: 'a' });
   harness.cluster.add(externalSecret('shop/web', ['shop/web']));
   const card = await harness.ask('secret rotate shop/web flavour --location vault-only --dry-run');
-  expect(JSON.stringify(card)).toContain('later rotations won’t ask');
+  expect(JSON.stringify(card)).toContain('recording that any new value works');
 });

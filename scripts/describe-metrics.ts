@@ -49,7 +49,7 @@ function alertTable(): string {
 export function metricsPage(): string {
   return `# Metrics
 
-Once you [enable monitoring](recipes.md#monitor-the-bot), every bot pod serves Prometheus metrics at \`/metrics\`, on port 8083 by default.
+Once you [enable monitoring](alerts.md#prometheus-rules), every bot pod serves Prometheus metrics at \`/metrics\`, on port 8083 by default.
 
 Labels never contain the name of a secret, path, namespace or person. Metrics are served from memory, so a scrape sends no requests to
 Vault or any other service.

@@ -179,7 +179,7 @@ export const groups: Readonly<Record<string, Group>> = {
     changes: ['playground/**', 'src/interfaces/{slack,web}/**', 'src/core/cards/**'],
     tests: [
       'real/playground',
-      'scenarios/e2e/{argo-cd,clusters,forms,inventory,leak,page,playground}',
+      'scenarios/e2e/{argo-cd,clusters,forms,inventory,leak,page,playground,three-jobs}',
       'scenarios/playground/{*,slack/*}',
     ],
   },

@@ -171,6 +171,9 @@ describe('the recipes in the manual', () => {
       'upgrading.md',
     ].map(read),
     read('interfaces.md').split('## Coding agents')[0],
+    ...read('alerts.md')
+      .split(/^(?=## )/m)
+      .filter((section) => /^config:/m.test(section)),
   ].join('');
   const recipes = page.split(/^## /m).flatMap((section) =>
     [...section.matchAll(/^ *```yaml\n([\s\S]+?)^ *```/gm)].map(([, text]) => ({
@@ -190,6 +193,12 @@ describe('the recipes in the manual', () => {
 
   /** What each recipe promises: a part of the bot's configuration, and a text in an object of some kind. */
   const effects: Record<string, [configuration: object, kind: string, text: string]> = {
+    'Install only alerts': [{ grants: [{ may: ['read', 'inspect'] }] }, 'Deployment', 'chatelaine:YOUR_TAG'],
+    'Set up alerts': [
+      { alerts: { mention: ['U0000000001', 'U0000000002'] } },
+      'ConfigMap',
+      'vault-2.vault-internal',
+    ],
     'Change a setting': [{ alerts: { channel: 'C0000000001' } }, 'Deployment', 'checksum'],
     'Give a teammate a namespace': [
       { grants: [{ to: ['admins', 'terminal'] }, { to: ['media-team'], paths: ['media/**'] }] },
@@ -211,7 +220,7 @@ describe('the recipes in the manual', () => {
       'Europe/Berlin',
     ],
     'Upgrade the bot': [{}, 'Deployment', '"registry.example.org/chatelaine:9fceb02d'],
-    'Monitor the bot': [{ web: { metrics: {} } }, 'PrometheusRule', '"ChatelaineSilent"'],
+    'Prometheus rules': [{ web: { metrics: {} } }, 'PrometheusRule', '"ChatelaineSilent"'],
   };
 
   test('every YAML block has a test', () => {
@@ -224,6 +233,12 @@ describe('the recipes in the manual', () => {
     const { objects, configuration } = await render(merge(base, valuesOf(title)));
     expect(configuration).toMatchObject(expected);
     expect(JSON.stringify(objects.filter((each) => each?.kind === kind))).toContain(text);
+  });
+
+  test('the values for only alerts are complete', async () => {
+    const { objects, configuration } = await render(valuesOf('Install only alerts'));
+    expect(configuration.alerts?.channel).toBe('C0000000001');
+    expect(objects.map((each) => each?.kind)).not.toContain('CronJob');
   });
 
   test('the recipes work together, and the CLI on a laptop keeps the bot’s settings', async () => {

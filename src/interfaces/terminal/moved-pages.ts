@@ -55,7 +55,7 @@ export const movedPages: ReadonlyMap<string, string> = new Map([
   ['testing.md#test-harnesses', 'test/README.md'],
   ['todo.md#expiry-revocation-and-the-to-do-list', 'docs/review.md#the-to-do-list'],
   ['todo.md#the-current-value-needs-replacing', 'docs/todo-items.md'],
-  ['troubleshooting.md#vault-behind-a-load-balancer', 'docs/recipes.md#alerts'],
+  ['troubleshooting.md#vault-behind-a-load-balancer', 'docs/alerts.md#set-up-alerts'],
   ['upgrading.md#running-upgrading-and-uninstalling', 'docs/upgrading.md'],
   ['verification.md#an-app-that-never-becomes-ready', 'docs/verification.md#pods'],
   ['verification.md#exits-that-arent-blamed-on-the-value', 'docs/verification.md#pods'],

@@ -8,7 +8,7 @@ import { enterValue, messages, noChromium, openPage, say, startChromium } from '
 import { startPlayground } from './start-playground.ts';
 
 const instruction =
-  /^(?<command>\/secret .+)|```text\n(?<sample>[^`]+)```|(?:[Pp]ress|then) \*(?<button>[^*…]+)…?\*|select \*\*(?<account>\w+)|turn on \*(?<toggle>[^*]+)\*/gm;
+  /^(?<command>\/secret .+)|```text\n(?<sample>[^`]+)```|Press \*(?<action>Seal|Unseal)\* next to (?<nodes>[^.]+)|(?:[Pp]ress|then) \*(?<button>[^*…]+)…?\*|select \*\*(?<account>\w+)|turn on \*(?<toggle>[^*]+)\*/gm;
 
 /** The replies that a reader waits for, but that the page doesn't show. */
 const unshownReplies: Readonly<Record<string, RegExp>> = {
@@ -81,10 +81,11 @@ it('the everyday page works after the README’s example, in short messages', as
   expect(steps.length).toBeGreaterThan(20);
 
   await followReadme(page);
-  for (const { groups: { command, sample, button, account, toggle } = {} } of steps) {
+  for (const { groups: { command, sample, button, account, toggle, action, nodes } = {} } of steps) {
     if (toggle !== undefined) await page.getByText(toggle).click();
     if (command !== undefined) await say(page, command);
     if (button !== undefined) await press(page, button);
+    for (const node of nodes?.match(/vault-\d/g) ?? []) await press(page, `${action} ${node}`);
     if (account !== undefined) await page.getByRole('radio', { name: account, exact: true }).check();
     if (sample !== undefined) await expectSample(page, sample);
     const reply = unshownReplies[command ?? button ?? ''];

@@ -45,7 +45,7 @@ test('a package without the source says where to find a page for contributors', 
 });
 
 test('the words of a former heading lead to its new place', () => {
-  expect(lookUpManual(root, [], ['Load-balancers'])).toMatch(/^This is now in docs\/recipes.md#alerts/);
+  expect(lookUpManual(root, [], ['Load-balancers'])).toMatch(/^This is now in docs\/alerts.md#set-up-alerts/);
 });
 
 test('finds every word of a heading in release 0.6.0 (add a row to movedPages if not)', () => {

@@ -144,7 +144,7 @@ export const groups: Readonly<Record<string, Group>> = {
     changes: [
       '{manifests,src/setup/config}/**',
       'src/adapters/{admission/**,*/permissions.ts}',
-      'docs/{git-host,interfaces,login-checks,permissions,recipes,snapshots,upgrading,worker}.md',
+      'docs/{alerts,git-host,interfaces,login-checks,permissions,recipes,snapshots,upgrading,worker}.md',
     ],
     tests: ['real/{annotations-only,chart*,reinstall,release,vault-rights}'],
   },

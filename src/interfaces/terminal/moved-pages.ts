@@ -49,6 +49,7 @@ export const movedPages: ReadonlyMap<string, string> = new Map([
   ['repository-layout.md#how-existing-files-are-found', 'src/features/pull-requests/README.md'],
   ['repository-layout.md#how-the-bot-guesses', 'docs/repository-layout.md#where-new-files-go'],
   ['repository-layout.md#where-init-puts-the-bot', 'docs/init.md'],
+  ['special-cases.md#waves', 'docs/leaks.md#replace-the-values'],
   ['status.md#how-a-value-reaches-a-workload', 'docs/concepts.md'],
   ['testing.md#comparing-two-releases', 'test/scenarios/compat/README.md#comparing-two-releases'],
   ['testing.md#running-selected-tests', 'test/README.md#running-selected-tests'],

@@ -424,7 +424,7 @@ test('a key that the bot knows gets the README’s prompts, and a script still g
   const { run, kubernetes, vault } = await open();
   await deployReadmeApp({ kubernetes, vault });
   const readme = await readFile('README.md', 'utf8');
-  const [, line, sample] = /^\$ chatelaine (secret rotate .*) --own-login\n([^`]+)```/m.exec(readme);
+  const [, line, sample] = /^\$ chatelaine (secret rotate .*)\n([^`]+)```/m.exec(readme);
   expect((await run(line, { yes: true, types: [''] })).text).toContain('which of these is true?');
   const { text } = await run(line, { types: ['y', 'y'], storeAddress: undefined });
   expect(text.replaceAll('\r', '').split('\n')).toEqual(expect.arrayContaining(sample.trim().split('\n')));

@@ -201,7 +201,7 @@ spec:
               app.kubernetes.io/instance: chatelaine
       containers:
         - name: chatelaine
-          image: "chatelaine:0.9.0"
+          image: "chatelaine:0.10.0"
           imagePullPolicy: IfNotPresent
           args: [--config, /etc/chatelaine/chatelaine.yaml]
           ports:
@@ -326,7 +326,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: worker
-              image: "chatelaine:0.9.0"
+              image: "chatelaine:0.10.0"
               imagePullPolicy: IfNotPresent
               command: [/nodejs/bin/node, /app/worker.js, restore]
               env:

@@ -20,6 +20,7 @@ const capturedSeparately = [
   'first-values-and-restores',
   'gate-and-unread-paths',
   'receipts-and-references',
+  'restarts-and-own-leaks',
 ].map((name) => `stored/${name}.json`);
 
 test('the current code can be frozen, and every line of every release does what it did', async ({

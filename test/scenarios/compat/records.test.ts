@@ -69,7 +69,7 @@ describe.each(releases)('release $name', (release) => {
   });
 });
 
-describe('the samples of eeadc3e7 and v0.6.0 to v0.8.0 that a freeze doesn’t record', () => {
+describe('the samples of eeadc3e7 and v0.6.0 to v0.9.0 that a freeze doesn’t record', () => {
   const { evidence, promises, incidents, edit } = JSON.parse(
     openRelease('eeadc3e7').text('stored/states-and-incidents.json'),
   );
@@ -80,6 +80,9 @@ describe('the samples of eeadc3e7 and v0.6.0 to v0.8.0 that a freeze doesn’t r
     openRelease('v0.7.0').text('stored/gate-and-unread-paths.json'),
   );
   const receipts = JSON.parse(openRelease('v0.8.0').text('stored/receipts-and-references.json'));
+  const { restarts, replaced, provide } = JSON.parse(
+    openRelease('v0.9.0').text('stored/restarts-and-own-leaks.json'),
+  );
 
   test.each([
     ...incidents.leases,
@@ -91,6 +94,8 @@ describe('the samples of eeadc3e7 and v0.6.0 to v0.8.0 that a freeze doesn’t r
     receipts.question.answer,
     receipts.stuck.lease,
     receipts.choices.offer,
+    ...[restarts, replaced, provide].map(({ lease }) => lease),
+    ...replaced.more,
   ])('$metadata.name parses without loss', async (lease) => {
     const format = await formatOf(roleOf(lease));
     const keys = { ...signingKeys, AGENT_KEYS: 'unused' };

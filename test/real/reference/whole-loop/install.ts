@@ -19,7 +19,7 @@ import { editYaml, type Loop, push } from './setup.ts';
 export const botFolder = `${appsFolder}/chatelaine/chatelaine/app`;
 
 /** The only names of the nodes that Vault's certificate has and that the bot can resolve. */
-export const certifiedReplicas = nodes.map((name) => ({
+const certifiedReplicas = nodes.map((name) => ({
   name,
   address: `https://${name}.vault-internal.security.svc.cluster.local:8200`,
 }));

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { until } from '../../servers/until.ts';
 import { ask, expectGreenRotation } from '../slack.ts';
-import { botFolder, certifiedReplicas, expectHealthy, pushBot, untilRunning } from './install.ts';
+import { botFolder, expectHealthy, pushBot, untilRunning } from './install.ts';
 import { appsFolder } from './repository.ts';
 import { editYaml, type Loop, push, writeAnswers } from './setup.ts';
 
@@ -55,10 +55,6 @@ export async function upgrade(loop: Loop): Promise<void> {
   const { previous, current } = loop.releases;
   await writeAnswers(loop, previous);
   await person.type(`'${process.execPath}' '${loop.previousProgram}' init --yes --answers answers.yaml`);
-  // That release's `init` doesn't look at Vault's certificate, so its user has to correct the names.
-  await editYaml(loop, `${botFolder}/helmrelease.yaml`, (file) =>
-    file.setIn(['spec', 'values', 'config', 'vault', 'replicas'], certifiedReplicas),
-  );
   await pushBot(loop, previous);
   await expectGreenRotation(loop);
   const [rotation] =

@@ -1,6 +1,7 @@
 /* The current bot starts on the data that a release left behind, and still obeys it. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { addExternalSecret } from './support/apps.ts';
+import { addApp, openHoldsWorld } from './support/holds.ts';
 import { alertsChannel, eventually, Installation } from './support/installation.ts';
 import { journalOf, roleOf } from './support/leases.ts';
 import { sampledReleases } from './support/releases.ts';
@@ -242,3 +243,22 @@ describe.each(sampledReleases)('100 days after an upgrade from $name', (release)
     await expect.poll(texts, patiently).toContain('kv/home/plex');
   });
 });
+
+describe.each(sampledReleases.filter((release) => 'home/archive' in release.read('stored/metadata')))(
+  'the open work of $name',
+  (release) => {
+    test('is on the to-do list', async () => {
+      const world = await openHoldsWorld();
+      for (const path of ['home/archive', 'home/attic']) await addApp(world, { path, keys: ['token'] });
+      await new Restorer(world, release).metadata();
+      await deleteSecret(world, 'home/attic');
+      const { todo } = await world.run('secret todo');
+      for (const item of [
+        { secret: 'home/archive', kind: 'leaked', waitsFor: 'confirmation' },
+        { secret: 'home/attic', kind: 'leaked' },
+        { secret: 'media/sonarr', kind: 'undelivered' },
+      ])
+        expect(todo).toContainEqual(expect.objectContaining(item));
+    });
+  },
+);

@@ -24,7 +24,7 @@ import {
   type Samples,
   type TerminalSample,
 } from '../support/releases.ts';
-import { finishWork, startWork } from '../support/scenario.ts';
+import { finishWork, leaveWorkOpen, startWork } from '../support/scenario.ts';
 import { sampleSharedDatabase } from '../support/shared-database.ts';
 import { connectMcp, mcpResultFields, runInTerminal, stuckSecret } from '../support/terminal.ts';
 import { sampleCommands } from './command-lines.ts';
@@ -42,6 +42,7 @@ const terminalLines = [
   'secret list --no-such-flag --output json',
   'doctor --help --output text',
   'init vault --repository . --kubeconfig file --context name --answers file --yes --help',
+  'try --kubeconfig file --context name --help',
   '--version',
 ];
 
@@ -112,7 +113,7 @@ async function freezeStoredData(program: Bundle, withClusters: readonly string[]
       await eventually(`the scenario to store a ${role} record`, () => isStored(role));
     save('about', { version, frozenAt: new Date().toISOString(), keys });
     save('stored/leases', stored.sampleLeases(installation));
-    save('stored/metadata', stored.sampleMetadata(installation));
+    const metadata = stored.sampleMetadata(installation);
     save('stored/messages', stored.sampleMessages(installation));
     save('stored/pull-requests', await stored.samplePullRequests(installation, base.files));
 
@@ -147,6 +148,10 @@ async function freezeStoredData(program: Bundle, withClusters: readonly string[]
       );
     save('stored/record-schemas', schemasOf(formats));
     save('stored/state-schemas', schemasOf(used));
+
+    // 0.9.0 can't read the journal of a leak that awaits a confirmation, so rolling-upgrade.test.ts leaves this out.
+    const withOpenWork = await leaveWorkOpen(installation);
+    save('stored/metadata', { ...metadata, ...stored.sampleMetadata(installation, withOpenWork) });
   } finally {
     stop();
     await installation.close();

@@ -12,9 +12,12 @@ export function sampleLeases(installation: Installation): Samples['stored/leases
   return Object.fromEntries(leases.map((lease) => [lease.metadata.name, lease]));
 }
 
-export function sampleMetadata({ world: { vault } }: Installation): Samples['stored/metadata'] {
+export function sampleMetadata(
+  { world: { vault } }: Installation,
+  paths = pathsWithMetadata,
+): Samples['stored/metadata'] {
   return Object.fromEntries(
-    pathsWithMetadata.map((path) => {
+    paths.map((path) => {
       const keys = Object.keys(vault.read(path)?.data ?? {});
       return [path, { version: vault.versions(path)[0]?.version ?? 0, keys, custom: vault.custom(path) }];
     }),

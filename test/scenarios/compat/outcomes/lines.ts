@@ -119,6 +119,14 @@ const references = [
   'secret new media/sonarr --copy --from-secret sonarr-old',
 ];
 
+/** The names of a Secret and a Vault path stand for their ExternalSecret. */
+const otherNames = [
+  'secret status home/home-assistant-secret',
+  'secret status kv/data/home/plex',
+  'secret history kv/data/shop/flags',
+  'secret sync home-assistant-secret --no-restart',
+];
+
 export const outcomeLines: readonly string[] = [
   ...queries,
   ...leaks,
@@ -129,6 +137,7 @@ export const outcomeLines: readonly string[] = [
   ...singleKeysAndMounts,
   ...unreadPathsAndKinds,
   ...references,
+  ...otherNames,
 ];
 
 /** They run in the world of `startDefaultsWorld`. The other lines for Gitea rely on its `policy` line. */

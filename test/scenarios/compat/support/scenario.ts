@@ -2,9 +2,11 @@
  * Uses every kind of operation and record once. Freezing a release stores what this leaves behind, and the tests run
  * it again on the current code. Only add to it: the samples of earlier releases depend on these names.
  */
+import type { KubeObject } from '../../../../playground/kubernetes/api/kube-object.ts';
+import { addExternalSecret } from './apps.ts';
 import { ada, eventually, type Installation, robin } from './installation.ts';
 import { journalOf, roleOf } from './leases.ts';
-import { setMetadata } from './restore.ts';
+import { deleteSecret, setMetadata } from './restore.ts';
 
 /** The pull requests that `startWork` leaves open, by number. */
 export const pullRequests = {
@@ -17,7 +19,7 @@ export const pullRequests = {
 };
 
 /** The Vault paths whose metadata `startWork` writes. */
-export const pathsWithMetadata = [
+export const pathsWithMetadata: readonly string[] = [
   'media/jellyfin',
   'home/homarr',
   'home/home-assistant',
@@ -93,6 +95,47 @@ export async function finishWork(installation: Installation): Promise<void> {
   });
   await mergeAndApply(installation, pullRequests.adoption);
   await mergeAndApply(installation, pullRequests.encrypted);
+}
+
+/** Call it last, because its pull request is never applied. Returns the Vault paths whose metadata records the work. */
+export async function leaveWorkOpen(installation: Installation): Promise<readonly string[]> {
+  await leaveLeaksOpen(installation);
+  await leaveKeyUnread(installation);
+  return ['home/archive', 'home/attic', 'sonarr'];
+}
+
+/** No workload uses the first leaked value, so its replacement needs a confirmation. The second one is deleted. */
+async function leaveLeaksOpen(installation: Installation): Promise<void> {
+  const { world } = installation;
+  for (const name of ['archive', 'attic']) {
+    const key = `home/${name}`;
+    world.vault.write(key, { token: 'throw-away' }, 'ada');
+    await setMetadata(world, key, { 'chatelaine-locations': 'token=vault-only' });
+    addExternalSecret(world, name, {
+      secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
+      dataFrom: [{ extract: { key } }],
+    });
+    await eventually(key, () => world.kubernetes.object('Secret', 'home', name) !== undefined);
+  }
+  await installation.run('/secret leaked home/archive --confirm');
+  await deleteSecret(world, 'home/attic');
+  await installation.run('/secret leaked home/attic --confirm');
+  await untilStored(installation, 'home/archive', 'chatelaine-leak-holds');
+  await untilStored(installation, 'home/attic', 'chatelaine-leaked-unlisted');
+}
+
+/** Merges a new key while Flux is suspended, so that its ExternalSecret doesn't read it. */
+async function leaveKeyUnread(installation: Installation): Promise<void> {
+  const { kubernetes, gitHost } = installation.world;
+  const flux = kubernetes.object('Kustomization', 'media', 'sonarr') as KubeObject;
+  await runOrThrow(installation, '/secret new media/sonarr UNREAD_KEY', robin);
+  kubernetes.put({ ...flux, spec: { ...flux.spec, suspend: true } });
+  await installation.approveAndMerge(gitHost.pulls().length);
+  await untilStored(installation, 'sonarr', 'chatelaine-added');
+}
+
+function untilStored({ world }: Installation, path: string, entry: string): Promise<void> {
+  return eventually(`${entry} at ${path}`, () => entry in world.vault.custom(path));
 }
 
 export async function runOrThrow(installation: Installation, line: string, user: string): Promise<void> {

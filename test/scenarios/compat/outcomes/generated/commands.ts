@@ -178,6 +178,7 @@ export const commandForms: readonly CommandForm[] = [
     next: ['rotate', 'set'],
   },
   { name: 'todo, missing keys', since: '0.8.0', weight: 1, lines: ['secret todo --kind key-missing'] },
+  { name: 'status of an API path', since: '0.10.0', weight: 1, lines: ['secret status kv/data/{secret}'] },
   { name: 'list --unread', since: '0.7.0', weight: 1, lines: ['secret list --unread'] },
   {
     name: 'revoked --unused',

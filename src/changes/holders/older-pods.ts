@@ -3,7 +3,7 @@
  * the values that it started with, and the bot can't see what an earlier spec delivered.
  */
 
-import type { VaultPath } from '../../core/names/names.ts';
+import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { KeysAt, SyncedSecret, VaultWrite } from '../../core/ports/secret-sync.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
@@ -14,7 +14,7 @@ import { expectsPods, type ObservedConsumer, observeConsumers } from '../deliver
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { allConsumers, type Recipients } from '../delivery/plan/recipients.ts';
 import { roundingMs } from '../delivery/plan/refresh-delay.ts';
-import { formatWorkload } from '../delivery/state.ts';
+import { formatWorkload, type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
 import { findMissingIn, type MissingReference } from '../references/compare.ts';
 import { missingKeyHolders, unlistedKeysHolder } from '../references/holders.ts';
 import { readKeysAfter } from '../references/key-names.ts';
@@ -27,7 +27,8 @@ type Context = Omit<PlanContext, 'settings'>;
 
 /**
  * Adds those workloads and their ExternalSecrets, if the write is about a leaked value. `isLeak` is for a report that the
- * metadata may not show yet. A workload that couldn't start again is only listed as unverifiable.
+ * metadata may not show yet. A workload that couldn't start again, or whose ExternalSecret is failing, is only listed as
+ * unverifiable.
  */
 export async function withOlderPods(
   context: Context,
@@ -35,8 +36,14 @@ export async function withOlderPods(
   write: VaultWrite,
   isLeak: boolean,
 ): Promise<Recipients> {
-  const older = await findOlderConsumers(context, recipients, write, isLeak);
-  if (older.length === 0) return recipients;
+  const found = await findOlderConsumers(context, recipients, write, isLeak);
+  if (found.length === 0) return recipients;
+  // A restart can't help while the ExternalSecret fails, and a failed sync would stop a batch with other leaked values.
+  const synced = new Set(recipients.readers.map(formatObjectName));
+  const { older = [], blocked = [] } = Object.groupBy(found, ({ reader }) =>
+    reader.ready.status === 'False' && !synced.has(formatObjectName(reader)) ? 'blocked' : 'older',
+  );
+  const others = [...(recipients.others ?? []), ...blocked.map(blockedHolder)];
   const readers = readersUsedBy(
     context,
     older.map(({ workload }) => workload),
@@ -52,7 +59,6 @@ export async function withOlderPods(
   const { keysAt, error } = await readKeysAfter(context, [write], readers, (each) =>
     findLacking(each).map(({ reader }) => reader),
   );
-  const { others = [] } = recipients;
   if (error !== undefined)
     return {
       ...recipients,
@@ -67,6 +73,10 @@ export async function withOlderPods(
     consumers: [...recipients.consumers, ...restarted],
     others: [...others, ...missingKeyHolders(lacking)],
   };
+}
+
+function blockedHolder({ workload: { kind, namespace, name } }: Consumer): OtherHolder {
+  return unverifiableHolder({ kind, namespace, name, reason: { code: 'older-than-failing-edit' } });
 }
 
 /** The Secret doesn't change, so Reloader won't restart the workload. */

@@ -16,6 +16,9 @@ export const leakReasons = {
   'older-than-edit': {
     it: 'has a pod from before the last edit of its ExternalSecret, and so may still have the leaked value',
   },
+  'older-than-failing-edit': {
+    it: 'may still have the leaked value, because its ExternalSecret is failing and was edited. Repair the ExternalSecret, then sync the leaked secret again',
+  },
   'leaked-key-unread': {
     it: 'isn’t delivered to any Secret, so Chatelaine can’t see what used its leaked value',
   },

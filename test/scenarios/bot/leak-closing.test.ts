@@ -172,6 +172,24 @@ describe('a key that an edit of its ExternalSecret has dropped', () => {
     expect((await lab.todo()).text).toContain('Repair the manifest');
   });
 
+  test('doesn’t sync an edited ExternalSecret that is failing, and stays open until it is repaired', async () => {
+    const lab = await afterEdit('failing', envFrom('app'));
+    const { apiVersion, kind, spec } = world.kubernetes.object('ExternalSecret', 'failing', 'app');
+    const data = [{ secretKey: 'TYPO', remoteRef: { key: 'failing/app', property: 'TYPO' } }];
+    const metadata = { name: 'app', namespace: 'failing' };
+    world.kubernetes.put({ apiVersion, kind, metadata, spec: { ...spec, data } });
+    await until('the failure', () =>
+      JSON.stringify(world.kubernetes.object('ExternalSecret', 'failing', 'app').status).includes('"False"'),
+    );
+    const { result } = await lab.reportLeak('hook');
+    expect(result.text).toMatch(/Deployment failing\/app .*ExternalSecret is failing/);
+    expect(result.text).not.toContain('Couldn’t sync');
+    expect([lab.has('app'), await lab.isOpen()]).toEqual([true, true]);
+    await lab.putSecret('app', [kept]);
+    await lab.run('sync failing/hook');
+    expect([lab.has('app'), await lab.isOpen()]).toEqual([false, false]);
+  });
+
   test('stays open for a Job that started before the edit', async () => {
     const lab = await afterEdit('early-job', envFrom('other'));
     await lab.startCronJob('backup', envFrom('app'));

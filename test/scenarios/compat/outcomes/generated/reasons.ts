@@ -243,6 +243,49 @@ export const reasons: readonly Reason[] = [
     history: /secret (?:todo|list)\b[^;]*$/,
     changes: /^result\.outdatedWorkloads: \(none\) → /,
   },
+  {
+    kind: 'only-adds',
+    why: 'A sync says whether the secret is up to date.',
+    until: '0.9.0',
+    history: /secret sync [^;]*$/,
+    changes: /^result\.upToDate: \(none\) → (?:true|false)$/,
+  },
+  {
+    kind: 'only-adds',
+    why: 'The status and the to-do list name the waiting pull requests.',
+    until: '0.9.0',
+    history: /secret (?:new|remove|adopt) .*; secret (?:todo|status) [^;]*$/,
+    changes: /^result\.pullRequests\[\]: \(none\) → entry$/,
+  },
+  {
+    kind: 'lost-a-value',
+    why: 'The versions of a leaked key without a known workload were deleted, although something unseen may still use them.',
+    until: '0.9.0',
+    history: /secret leaked home(?:\/mealie)? [^;]*$/,
+    changes: /^deletions\[\]: deleted → \(none\)$/,
+    entries: /^deleted home\/mealie v\d+$/,
+  },
+  {
+    kind: 'reported-something-false',
+    why: 'A leaked value counted as replaced everywhere, although Flux passes it on to workloads that the bot can’t see.',
+    until: '0.9.0',
+    history: /secret leaked network\/external-dns .*; secret set network\/external-dns [^;]*$/,
+    cause: /^result\.otherHolders\[\]: \(none\) → entry$/,
+    changes: anyOf(
+      /exitCode: 0 → 3/,
+      /result\.outcome: done → partial/,
+      /result\.otherHolders\[\]: \(none\) → entry/,
+    ),
+  },
+  {
+    kind: 'reported-something-false',
+    why: 'That version was recorded as delivered.',
+    until: '0.9.0',
+    history:
+      /secret leaked network\/external-dns .*; secret set network\/external-dns .*; secret todo [^;]*$/,
+    changes: /^result\.todo\[\]: \(none\) → undelivered$/,
+    entries: /network\/external-dns$/,
+  },
 ];
 
 function anyOf(...patterns: readonly RegExp[]): RegExp {

@@ -10,7 +10,8 @@ import { deployment } from './seed-rotations.ts';
 import { pause } from './start-child.ts';
 import { type BenchOptions, withBot } from './with-bot.ts';
 
-const [few, many] = [sampleSize(100, 10), sampleSize(1_000, 100)];
+/** The bot doesn’t verify an ExternalSecret with more than 500 `data` entries. */
+const [few, many] = [sampleSize(50, 10), sampleSize(500, 100)];
 
 const path = 'bench/all';
 
@@ -33,7 +34,7 @@ export async function measureManyKeys(bundle: string): Promise<readonly Row[]> {
       {
         what: `/secret leaked, ${few} and ${many} keys read with ${shape}`,
         measured: `${milliseconds(small)} and ${milliseconds(large)} of CPU`,
-        figures: { [`leak of 1,000 keys with ${shape}, s`]: large / 1000 },
+        figures: { [`leak of 500 keys with ${shape}, s`]: large / 1000 },
       },
       judge('  CPU time, as a ratio', large / small, 15),
     );

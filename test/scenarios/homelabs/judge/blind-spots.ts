@@ -48,21 +48,23 @@ function isAssumedToReread({ action, files }: App): boolean {
 export const blindSpots: readonly BlindSpot[] = [
   {
     sentence:
-      "Clusters that aren't configured, anything outside Kubernetes, and apps that call the Vault or Kubernetes API themselves",
+      "**Users outside the bot's view:** clusters that aren't configured, anything outside Kubernetes, and apps that call the Vault or Kubernetes API themselves.",
     hides: isNotGenerated,
   },
   {
     sentence:
-      'A namespace where no ExternalSecret names a Vault path, unless an app there is down. Also a leak in a path that none names',
+      '**Namespaces in which no ExternalSecret names a Vault path.** The bot only looks there if an app is down. It also misses a leak at a path that no ExternalSecret names.',
     hides: ({ truth, holder, unrevoked }) =>
       !((holder ?? unrevoked) === undefined ? truth.namesPath : truth.readsPath),
   },
   {
-    sentence: "A Secret that no ExternalSecret makes, until a container's status names it or its app is down",
+    sentence:
+      "**Secrets that don't come from an ExternalSecret.** The bot only notices a problem with one if a container's status names it, or its app is down.",
     hides: ({ lack, truth }) => lack?.isStuck === false && !truth.targets.includes(lack.secret),
   },
   {
-    sentence: 'Keys that come from `find`, another store or another writer, until a pod is stuck on one',
+    sentence:
+      '**Missing keys that should come from `dataFrom.find`, another store, or another tool that writes to the Secret.** The bot only notices once a pod is stuck on one.',
     hides: ({ lack, app, holder, unrevoked }) =>
       holder === undefined &&
       unrevoked === undefined &&
@@ -71,7 +73,7 @@ export const blindSpots: readonly BlindSpot[] = [
   },
   {
     sentence:
-      'A key that a manifest has dropped or renamed, unless a workload requires it. Also a template line that Helm consumed in a URL or a long file, or for an extracted key in any file or under another name. A running pod may still have the old value. After a leak, the bot restarts such pods.',
+      '**A key that was removed or renamed in the ExternalSecret,** unless a workload requires it by name. A running pod may still have the old value. After a leak, the bot restarts such pods. **Some [values that Helm emptied in a template](#an-empty-value-in-a-template).** The bot can miss a gap in the middle of a URL or a long file. For a key that is read with `dataFrom.extract`, it misses a gap in any file, and an empty value that has a different name from the key. Here too, a running pod may still have the old value.',
     hides: ({ omitted, app, truth, stale }) =>
       omitted !== undefined &&
       (stale === undefined || app.action !== 'leaked') &&
@@ -80,27 +82,33 @@ export const blindSpots: readonly BlindSpot[] = [
   },
   {
     sentence:
-      'Whether an app rereads a file, keeps its own copy, or can use the value, unless its readiness probe tests that',
+      "**What an app does with the value.** The bot can't tell whether the app rereads a file or keeps its own copy. It only knows that the app can use the value if the readiness probe tests that.",
     hides: ({ stale, app }) => stale?.isUpdated === true && isAssumedToReread(app),
   },
   {
-    sentence: "A CronJob's pods, except after a leak or before a revocation, and failures after the watch",
+    sentence:
+      "**A CronJob's pods.** The bot only checks them after a leak, or before it revokes a credential. It also misses any failure after [it has stopped watching](#the-settle-time).",
     hides: ({ stale, app }) => stale !== undefined && app.workload === 'CronJob' && app.action !== 'leaked',
   },
   {
     sentence:
-      "A copy in a key whose name doesn't suggest one, and pods that get the value through Helm values, Flux substitution, a ClusterGenerator, the `webhook` provider, a Vault Agent in an unsupported workload, or Reflector or kubernetes-replicator annotations that are only on the Secret",
+      "**A copy of the value in another key,** unless that key's name suggests one. **Pods that get the value indirectly:** through Helm values, Flux substitution, a ClusterGenerator, the `webhook` provider, or a Vault Agent in an unsupported kind of workload. The same goes for copies made by Reflector or kubernetes-replicator if their annotations are only on the Secret, which the bot can't read.",
     hides: ({ stale, holder, app }) => (stale ?? holder)?.isInCopy === true && !suggestsCopy(app),
   },
   {
-    sentence: 'Which of two paths supplies a key despite a `rewrite`. The bot asks you.',
+    sentence:
+      '**Which path supplies a key,** if an ExternalSecret reads two paths and renames their keys with `rewrite`. The bot asks you.',
     hides: ({ written, app }) =>
       written === 'SESSION_SECRET' &&
       app.reads === 'several paths' &&
       app.mistake === 'renamed key' &&
       app.template === 'none',
   },
-  { sentence: 'A node whose clock is wrong', hides: isNotGenerated },
+  {
+    sentence:
+      '**A node whose clock is wrong,** because the bot compares the times at which containers started.',
+    hides: isNotGenerated,
+  },
 ];
 
 /** The page about leaks has these in bold. */

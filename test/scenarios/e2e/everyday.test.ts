@@ -81,6 +81,7 @@ it('the everyday page works after the README’s example, in short messages', as
   expect(steps.length).toBeGreaterThan(20);
 
   await followReadme(page);
+  await playground.untilSealIsSeparate();
   for (const { groups: { command, sample, button, account, toggle, action, nodes } = {} } of steps) {
     if (toggle !== undefined) await page.getByText(toggle).click();
     if (command !== undefined) await say(page, command);

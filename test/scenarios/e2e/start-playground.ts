@@ -1,11 +1,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface Playground {
   /** The URL of the playground page. */
   readonly url: string;
   /** What the playground printed when it started. */
   readonly greeting: string;
+  /** The bot blames a seal for failures that began up to 15 seconds earlier, and home/mealie fails from the start. */
+  untilSealIsSeparate(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -14,8 +17,11 @@ export async function startPlayground(...flags: readonly string[]): Promise<Play
   const child = spawn(process.execPath, ['playground/main.ts', '--port', '0', ...flags], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
+  const address = await addressOf(child);
+  const startedAt = Date.now();
   return {
-    ...(await addressOf(child)),
+    ...address,
+    untilSealIsSeparate: () => sleep(Math.max(0, startedAt + 20_000 - Date.now())),
     async close() {
       if (child.exitCode !== null) return;
       const ended = once(child, 'exit');

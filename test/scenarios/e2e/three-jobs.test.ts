@@ -27,6 +27,7 @@ it('rotates a key, opens a pull request and reports a seal', async (context) => 
   await pullRequest.waitFor();
   await takePicture(pullRequest, 'pull-request');
 
+  await playground.untilSealIsSeparate();
   for (const node of nodes) await page.getByRole('button', { name: `Seal ${node}` }).click();
   const alert = messages(page).filter({ hasText: /🔴 Vault .*sealed/ });
   await alert.waitFor();
@@ -34,6 +35,6 @@ it('rotates a key, opens a pull request and reports a seal', async (context) => 
   await takePicture(alert, 'seal-alert');
 
   for (const node of nodes) await page.getByRole('button', { name: `Unseal ${node}` }).click();
-  await messages(page).filter({ hasText: 'Vault has recovered' }).waitFor();
+  await messages(page).filter({ hasText: '✅ Vault has recovered' }).waitFor();
   expect(complaints).toEqual([]);
 }, 120_000);

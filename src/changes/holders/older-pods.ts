@@ -27,8 +27,8 @@ type Context = Omit<PlanContext, 'settings'>;
 
 /**
  * Adds those workloads and their ExternalSecrets, if the write is about a leaked value. `isLeak` is for a report that the
- * metadata may not show yet. A workload that couldn't start again, or whose ExternalSecret is failing, is only listed as
- * unverifiable.
+ * metadata may not show yet. A workload that couldn't start again, or whose ExternalSecret hasn't applied its edit,
+ * is only listed as unverifiable.
  */
 export async function withOlderPods(
   context: Context,
@@ -38,10 +38,10 @@ export async function withOlderPods(
 ): Promise<Recipients> {
   const found = await findOlderConsumers(context, recipients, write, isLeak);
   if (found.length === 0) return recipients;
-  // A restart can't help while the ExternalSecret fails, and a failed sync would stop a batch with other leaked values.
+  // A restart can't help until the edit is applied, and a failed sync would stop a batch with other leaked values.
   const synced = new Set(recipients.readers.map(formatObjectName));
   const { older = [], blocked = [] } = Object.groupBy(found, ({ reader }) =>
-    reader.ready.status === 'False' && !synced.has(formatObjectName(reader)) ? 'blocked' : 'older',
+    hasAppliedEdit(reader) || synced.has(formatObjectName(reader)) ? 'older' : 'blocked',
   );
   const others = [...(recipients.others ?? []), ...blocked.map(blockedHolder)];
   const readers = readersUsedBy(
@@ -75,8 +75,9 @@ export async function withOlderPods(
   };
 }
 
-function blockedHolder({ workload: { kind, namespace, name } }: Consumer): OtherHolder {
-  return unverifiableHolder({ kind, namespace, name, reason: { code: 'older-than-failing-edit' } });
+function blockedHolder({ reader, workload: { kind, namespace, name } }: Consumer): OtherHolder {
+  const reason: Reason = { code: 'edit-not-applied', externalSecret: formatObjectName(reader) };
+  return unverifiableHolder({ kind, namespace, name, reason });
 }
 
 /** The Secret doesn't change, so Reloader won't restart the workload. */
@@ -141,17 +142,24 @@ export function editedReadersOf(
     .filter(({ editedAt = 0, syncsSince = 0 }) => editedAt > syncsSince + roundingMs);
 }
 
+/** An ExternalSecret stays Ready if its refresh policy ignores edits, and while External Secrets is down. */
+function hasAppliedEdit({ ready, secretHolds }: SyncedSecret): boolean {
+  return ready.status === 'True' && secretHolds !== 'earlier-spec';
+}
+
 /**
- * Returns the time from which an edited ExternalSecret's Secret can't have had a leaked value that the edit dropped: that
- * of the edit, or of an earlier sync of the `replacement`. If it is failing, its Secret may still have the value.
+ * Returns the time from which an edited ExternalSecret's Secret can't have had a leaked value that the edit dropped: when
+ * the edit was applied, or an earlier sync of the `replacement`. It may have been failing from the edit until it became Ready.
  */
 export function withoutDroppedValueSince(
   reader: SyncedSecret,
   replacement: NewestVersion | undefined,
 ): number {
   const { editedAt = 0, ...unedited } = reader;
+  const readySince = Date.parse(reader.ready.since ?? '') || 0;
+  const appliedAt = Math.max(editedAt + 2 * roundingMs, readySince + roundingMs);
   return Math.min(
-    reader.ready.status === 'True' ? editedAt + 2 * roundingMs : Number.POSITIVE_INFINITY,
+    hasAppliedEdit(reader) ? appliedAt : Number.POSITIVE_INFINITY,
     replacement === undefined ? Number.POSITIVE_INFINITY : inSecretSince(unedited, replacement),
   );
 }

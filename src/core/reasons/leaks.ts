@@ -14,11 +14,11 @@ export const leakReasons = {
     it: 'puts the value into manifests, and Chatelaine can’t see which workloads get it from there. Check that they have restarted',
   },
   'older-than-edit': {
-    it: 'has a pod from before the last edit of its ExternalSecret, and so may still have the leaked value',
+    it: 'has a pod from before the last edit of its ExternalSecret took effect, and so may still have the leaked value',
   },
-  'older-than-failing-edit': {
-    it: 'may still have the leaked value, because its ExternalSecret is failing and was edited. Repair the ExternalSecret, then sync the leaked secret again',
-  },
+  'edit-not-applied': withParameters({ externalSecret: z.string() }, ({ externalSecret }) => ({
+    it: `may still have the leaked value, because ExternalSecret ${externalSecret} was edited, and is failing or hasn’t synced since. Fix that, then sync the leaked secret`,
+  })),
   'leaked-key-unread': {
     it: 'isn’t delivered to any Secret, so Chatelaine can’t see what used its leaked value',
   },

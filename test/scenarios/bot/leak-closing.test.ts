@@ -172,22 +172,41 @@ describe('a key that an edit of its ExternalSecret has dropped', () => {
     expect((await lab.todo()).text).toContain('Repair the manifest');
   });
 
-  test('doesn’t sync an edited ExternalSecret that is failing, and stays open until it is repaired', async () => {
-    const lab = await afterEdit('failing', envFrom('app'));
-    const { apiVersion, kind, spec } = world.kubernetes.object('ExternalSecret', 'failing', 'app');
-    const data = [{ secretKey: 'TYPO', remoteRef: { key: 'failing/app', property: 'TYPO' } }];
-    const metadata = { name: 'app', namespace: 'failing' };
-    world.kubernetes.put({ apiVersion, kind, metadata, spec: { ...spec, data } });
-    await until('the failure', () =>
-      JSON.stringify(world.kubernetes.object('ExternalSecret', 'failing', 'app').status).includes('"False"'),
-    );
+  function edit(namespace: string, change: object): void {
+    const { apiVersion, kind, spec } = world.kubernetes.object('ExternalSecret', namespace, 'app');
+    const metadata = { name: 'app', namespace };
+    world.kubernetes.put({ apiVersion, kind, metadata, spec: { ...spec, ...change } });
+  }
+
+  const reading = (path: string, property: string) => ({
+    secretKey: property,
+    remoteRef: { key: path, property },
+  });
+
+  test('stays open while the edit fails, and then restarts a pod that started in the meantime', async () => {
+    const lab = await afterEdit('failing', envFrom('other'));
+    edit('failing', { data: [reading('failing/app', kept), reading('failing/missing', 'TOKEN')] });
+    await letTimePass();
+    await letTimePass();
+    await lab.putWorkload('later', envFrom('app'));
     const { result } = await lab.reportLeak('hook');
-    expect(result.text).toMatch(/Deployment failing\/app .*ExternalSecret is failing/);
+    expect(result.text).toMatch(/Deployment failing\/later .*ExternalSecret failing\/app was edited/);
     expect(result.text).not.toContain('Couldn’t sync');
-    expect([lab.has('app'), await lab.isOpen()]).toEqual([true, true]);
-    await lab.putSecret('app', [kept]);
+    expect([lab.has('later'), await lab.isOpen()]).toEqual([true, true]);
+    world.vault.write('failing/missing', { TOKEN: randomUUID() }, 'ada');
+    await until('the repair', () => 'TOKEN' in world.kubernetes.object('Secret', 'failing', 'app').data);
     await lab.run('sync failing/hook');
-    expect([lab.has('app'), await lab.isOpen()]).toEqual([false, false]);
+    expect([lab.has('later'), await lab.isOpen()]).toEqual([false, false]);
+  });
+
+  test('stays open if the ExternalSecret is Ready, but ignores edits', async () => {
+    const lab = await afterEdit('ignored', envFrom('other'));
+    edit('ignored', { refreshPolicy: 'CreatedOnce', data: [reading('ignored/app', kept)] });
+    await letTimePass();
+    await letTimePass();
+    await lab.putWorkload('later', envFrom('app'));
+    expect((await lab.reportLeak('hook')).result.text).toContain('Deployment ignored/later');
+    expect([lab.has('later'), await lab.isOpen()]).toEqual([true, true]);
   });
 
   test('stays open for a Job that started before the edit', async () => {

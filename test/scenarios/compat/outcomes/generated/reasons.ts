@@ -286,6 +286,15 @@ export const reasons: readonly Reason[] = [
     changes: /^result\.todo\[\]: \(none\) → undelivered$/,
     entries: /network\/external-dns$/,
   },
+  {
+    kind: 'reported-something-false',
+    why: 'A replaced token that still worked when its key was reported was listed as a routine revocation, not as leaked.',
+    until: '0.9.0',
+    history: /secret set finance\/ledger BANK_TOKEN .*; secret leaked finance\/ledger .*; secret todo [^;]*$/,
+    changes: anyOf(/result\.todo\[\]: revocation → \(none\)/, /result\.todo\[\]: \(none\) → leaked/),
+    entries:
+      /^(?:revocation finance\/ledger finance\/ledger BANK_TOKEN|leaked finance\/ledger finance\/ledger BANK_TOKEN #2)$/,
+  },
 ];
 
 function anyOf(...patterns: readonly RegExp[]): RegExp {

@@ -250,12 +250,14 @@ describe.each(sampledReleases.filter((release) => 'home/archive' in release.read
     test('is on the to-do list', async () => {
       const world = await openHoldsWorld();
       for (const path of ['home/archive', 'home/attic']) await addApp(world, { path, keys: ['token'] });
+      await addApp(world, { path: 'home/cellar', keys: ['REDIS_PASSWORD', 'REDIS_URL'] });
       await new Restorer(world, release).metadata();
       await deleteSecret(world, 'home/attic');
       const { todo } = await world.run('secret todo');
       for (const item of [
         { secret: 'home/archive', kind: 'leaked', waitsFor: 'confirmation' },
         { secret: 'home/attic', kind: 'leaked' },
+        { secret: 'home/cellar', kind: 'leaked', waitsFor: 'copy' },
         { secret: 'media/sonarr', kind: 'undelivered' },
       ])
         expect(todo).toContainEqual(expect.objectContaining(item));

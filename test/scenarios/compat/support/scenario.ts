@@ -101,16 +101,20 @@ export async function finishWork(installation: Installation): Promise<void> {
 export async function leaveWorkOpen(installation: Installation): Promise<readonly string[]> {
   await leaveLeaksOpen(installation);
   await leaveKeyUnread(installation);
-  return ['home/archive', 'home/attic', 'sonarr'];
+  return ['home/archive', 'home/attic', 'home/cellar', 'sonarr'];
 }
 
-/** No workload uses the first leaked value, so its replacement needs a confirmation. The second one is deleted. */
+/**
+ * No workload uses the first leaked value, so its replacement needs a confirmation. The second one is deleted, and
+ * another key may contain the third.
+ */
 async function leaveLeaksOpen(installation: Installation): Promise<void> {
   const { world } = installation;
-  for (const name of ['archive', 'attic']) {
+  const keysByName = { archive: ['token'], attic: ['token'], cellar: ['REDIS_PASSWORD', 'REDIS_URL'] };
+  for (const [name, keys] of Object.entries(keysByName)) {
     const key = `home/${name}`;
-    world.vault.write(key, { token: 'throw-away' }, 'ada');
-    await setMetadata(world, key, { 'chatelaine-locations': 'token=vault-only' });
+    world.vault.write(key, Object.fromEntries(keys.map((each) => [each, 'throw-away'])), 'ada');
+    await setMetadata(world, key, { 'chatelaine-locations': `${keys[0]}=vault-only` });
     addExternalSecret(world, name, {
       secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
       dataFrom: [{ extract: { key } }],
@@ -120,7 +124,9 @@ async function leaveLeaksOpen(installation: Installation): Promise<void> {
   await installation.run('/secret leaked home/archive --confirm');
   await deleteSecret(world, 'home/attic');
   await installation.run('/secret leaked home/attic --confirm');
-  await untilStored(installation, 'home/archive', 'chatelaine-leak-holds');
+  await installation.run('/secret leaked home/cellar REDIS_PASSWORD --confirm');
+  for (const path of ['home/archive', 'home/cellar'])
+    await untilStored(installation, path, 'chatelaine-leak-holds');
   await untilStored(installation, 'home/attic', 'chatelaine-leaked-unlisted');
 }
 

@@ -8,6 +8,7 @@ import { startSlack } from '../../../../playground/slack/stand-in.ts';
 import { startTrial, type TrialDriver } from '../../../support/trial.ts';
 import { auditedUser } from '../../servers/control-plane.ts';
 import type { PodCluster } from '../../servers/pods/pod-cluster.ts';
+import { until } from '../../servers/until.ts';
 import { vaultCall } from '../../support.ts';
 import { scripts } from '../app-manifests.ts';
 import { type App, openApps } from '../apps.ts';
@@ -91,6 +92,11 @@ export async function tryInSlack(
       );
   }
   await apps.remove();
+  // `init` runs next, and would propose a check for the vendor's token.
+  const namespace = `/api/v1/namespaces/${apps.namespace}`;
+  await until(async () => (await cluster.adminApi.call('GET', namespace)).status === 404, {
+    what: 'the trial’s apps to be deleted',
+  });
 }
 
 async function rotate(trial: TrialDriver, { id }: App, title: string) {

@@ -5,6 +5,7 @@ import { seedSynthetic, syntheticWorkloads } from '../../../playground/kubernete
 import { channels, people } from '../../../playground/slack/seed.ts';
 import { stateOf } from '../../../playground/text-client.ts';
 import { homelab } from '../../../playground/vault/seed.ts';
+import { waitFor } from '../../../playground/wait-for.ts';
 import type { World } from '../../../playground/world.ts';
 import { ask, askOften } from './ask.ts';
 import { buildBundle } from './build-bundle.ts';
@@ -19,7 +20,7 @@ import { sampleSize } from './sample-size.ts';
 import { appName, clusterSeed, vaultSeed } from './seed-rotations.ts';
 import { pause } from './start-child.ts';
 import { median } from './statistics.ts';
-import { withBot } from './with-bot.ts';
+import { type BenchOptions, withBot } from './with-bot.ts';
 
 const rotationsPerRound = 8;
 const externalSecrets = 10_000;
@@ -143,10 +144,20 @@ async function measureIdleWorkloads(bundle: string, record: AddSample): Promise<
   const synthetic = [...seedSynthetic(externalSecrets).objects, ...syntheticWorkloads(externalSecrets)];
   const seed = { objects: [...seedHomelab().objects, ...synthetic] };
   const configuration = { ...commonOptions.configuration, alerts: { channel: channels.media } };
-  await withBot(bundle, { ...commonOptions, configuration, seed }, async (_world, bot) => {
+  let scanned = 0;
+  const options: BenchOptions = {
+    ...commonOptions,
+    configuration,
+    seed,
+    hasMetrics: true,
+    record({ url }) {
+      if (url.includes('/metadata/synthetic/')) scanned += 1;
+    },
+  };
+  await withBot(bundle, options, async (_world, bot) => {
     const what = `${externalSecrets} ExternalSecrets, as many Deployments that name their keys, and alerts`;
-    // The bot reads the metadata of every path after about 30 seconds, which takes another 40.
-    await pause(100_000);
+    await waitFor(() => scanned >= externalSecrets, 'the first scan', 300_000);
+    await pause(12_000);
     const before = bot.cpuMs();
     record(`CPU time to start and read all metadata with ${what}, ms`, before);
     await pause(sampleSize(120_000, 5_000));

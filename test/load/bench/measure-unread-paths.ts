@@ -36,6 +36,7 @@ export async function measureUnreadPaths(
     const options = {
       seed: { objects: [...seedHomelab().objects, ...seedSynthetic(read).objects, waitingApp()] },
       vaultSeed: [...homelab, ...paths],
+      hasMetrics: true,
       record({ url, body }) {
         requests += 1;
         if (url.includes('/subkeys/synthetic/')) scanned += 1;

@@ -7,18 +7,21 @@ import { type Child, startChild, untilReady } from './start-child.ts';
 export interface BenchOptions extends WorldOptions {
   /** Runs before the bot starts. */
   readonly prepare?: (world: World) => void;
+  /** With metrics and an alerts channel, the bot reads the metadata of every path to count the open work. */
+  readonly hasMetrics?: boolean;
 }
 
 export async function withBot<T>(
   bundle: string,
-  { prepare, configuration, ...options }: BenchOptions,
+  { prepare, hasMetrics, configuration, ...options }: BenchOptions,
   measure: (world: World, bot: Child, startMs: number) => Promise<T>,
 ): Promise<T> {
   const port = await freePort();
+  const web = hasMetrics ? { port, metrics: { port: await freePort() } } : { port };
   const world = await startWorld({
     ...options,
     rateLimits: false,
-    configuration: { web: { port }, ...configuration },
+    configuration: { web, ...configuration },
   });
   prepare?.(world);
   const began = performance.now();

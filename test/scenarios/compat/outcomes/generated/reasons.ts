@@ -258,6 +258,14 @@ export const reasons: readonly Reason[] = [
     changes: /^result\.pullRequests\[\]: \(none\) → entry$/,
   },
   {
+    kind: 'only-adds',
+    why: 'The plan of a restore names the leaked keys that it would bring back.',
+    until: '0.9.0',
+    history: /secret leaked .*; secret undo [^;]*$/,
+    changes: /^result\.plan\.steps\[\]\.settings: \(none\) → \{"leaked":"[^"]+"\}$/,
+    entries: /^restore /,
+  },
+  {
     kind: 'lost-a-value',
     why: 'The versions of a leaked key without a known workload were deleted, although something unseen may still use them.',
     until: '0.9.0',

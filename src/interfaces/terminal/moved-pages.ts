@@ -51,7 +51,6 @@ export const movedPages: ReadonlyMap<string, string> = new Map([
   ['repository-layout.md#where-init-puts-the-bot', 'docs/init.md'],
   ['special-cases.md#waves', 'docs/leaks.md#replace-the-values'],
   ['status.md#how-a-value-reaches-a-workload', 'docs/concepts.md'],
-  ['testing.md#comparing-two-releases', 'test/scenarios/compat/README.md#comparing-two-releases'],
   ['testing.md#running-selected-tests', 'test/README.md#running-selected-tests'],
   ['testing.md#test-harnesses', 'test/README.md'],
   ['todo.md#expiry-revocation-and-the-to-do-list', 'docs/review.md#the-to-do-list'],

@@ -1,70 +1,58 @@
-/* The configuration files and chart values of every release are still accepted. */
+/* The sample configurations and chart values, which each release inherits and extends, are still accepted. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { fillConfiguration } from './support/configuration.ts';
 import { Installation } from './support/installation.ts';
 import { breakingChanges, isObject, type JsonSchema, violations } from './support/json-schema.ts';
 import { loadConfiguration } from './support/product.ts';
-import { readProjectFile, releases, repositoryRoot } from './support/releases.ts';
+import { newestRelease, readProjectFile, repositoryRoot } from './support/releases.ts';
 
 const configurationSchema = JSON.parse(
   readProjectFile('docs/reference/chatelaine.schema.json'),
 ) as JsonSchema;
 const chartSchema = JSON.parse(readProjectFile('manifests/chart/values.schema.json')) as JsonSchema;
 
-/**
- * Since 0.3.0, a new secret's path is guessed unless `gitops.secretPath` is set. Bringing the default back would break the
- * configurations that were written for that release, whose schema still stated it. The same goes for its store and
- * `gitops.store` since 0.4.0. `alerts.failingSeconds` still defaults to 60, except for a new app, which the changelog lists
- * as an exception.
- */
-function isException(change: string): boolean {
-  return /^(?:\.config)?\.(?:gitops\.(?:secretPath|store(?:\.kind|\.name)?)|alerts\.failingSeconds): different default$/.test(
-    change,
-  );
-}
+const release = newestRelease();
 
-describe.each(releases)('release $name', (release) => {
-  const yamlFiles = (directory: string): string[] =>
-    readdirSync(join(release.directory, directory)).filter((file) => file.endsWith('.yaml'));
+const yamlFiles = (directory: string): string[] =>
+  readdirSync(join(release.directory, directory)).filter((file) => file.endsWith('.yaml'));
 
-  let installation: Installation;
-  beforeAll(async () => {
-    installation = await Installation.open(release);
-  });
-  afterAll(() => installation.close());
+let installation: Installation;
+beforeAll(async () => {
+  installation = await Installation.open(release);
+});
+afterAll(() => installation.close());
 
-  test.each(yamlFiles('configuration'))('the configuration %s loads', (file) => {
-    const { world, ports } = installation;
-    const text = fillConfiguration(release.text(`configuration/${file}`), world, ports);
-    expect(() => loadConfiguration(text, world.env)).not.toThrow();
-  });
+test.each(yamlFiles('configuration'))('the configuration %s loads', (file) => {
+  const { world, ports } = installation;
+  const text = fillConfiguration(release.text(`configuration/${file}`), world, ports);
+  expect(() => loadConfiguration(text, world.env)).not.toThrow();
+});
 
-  test('the configuration keeps its keys, choices, defaults and ranges', () => {
-    const changes = breakingChanges(release.read('configuration/schema'), configurationSchema);
-    expect(changes.filter((each) => !isException(each))).toEqual([]);
-  });
+test('the configuration keeps its keys, choices, defaults and ranges', () => {
+  const changes = breakingChanges(release.read('configuration/schema'), configurationSchema);
+  expect(changes).toEqual([]);
+});
 
-  test('the chart keeps its values, choices and ranges', () => {
-    const changes = breakingChanges(release.read('chart/values.schema'), chartSchema);
-    expect(changes.filter((each) => !isException(each))).toEqual([]);
-  });
+test('the chart keeps its values, choices and ranges', () => {
+  const changes = breakingChanges(release.read('chart/values.schema'), chartSchema);
+  expect(changes).toEqual([]);
+});
 
-  test.each(yamlFiles('chart'))('the chart accepts %s', (file) => {
-    const defaults: unknown = parse(readProjectFile('manifests/chart/values.yaml'));
-    expect(violations(chartSchema, mergeValues(defaults, parse(release.text(`chart/${file}`))))).toEqual([]);
-  });
+test.each(yamlFiles('chart'))('the chart accepts %s', (file) => {
+  const defaults: unknown = parse(readProjectFile('manifests/chart/values.yaml'));
+  expect(violations(chartSchema, mergeValues(defaults, parse(release.text(`chart/${file}`))))).toEqual([]);
+});
 
-  test('the chart templates still use every top-level value', () => {
-    const directory = 'manifests/chart/templates';
-    const files = readdirSync(join(repositoryRoot, directory), { recursive: true, encoding: 'utf8' });
-    const templates = files.filter((file) => /\.(?:yaml|tpl)$/.test(file));
-    const text = templates.map((file) => readProjectFile(join(directory, file))).join('\n');
-    const names = Object.keys(parse(release.text('chart/values.yaml')) as object);
-    expect(names.filter((name) => !new RegExp(`\\.Values\\.${name}\\b|"${name}"`).test(text))).toEqual([]);
-  });
+test('the chart templates still use every top-level value', () => {
+  const directory = 'manifests/chart/templates';
+  const files = readdirSync(join(repositoryRoot, directory), { recursive: true, encoding: 'utf8' });
+  const templates = files.filter((file) => /\.(?:yaml|tpl)$/.test(file));
+  const text = templates.map((file) => readProjectFile(join(directory, file))).join('\n');
+  const names = Object.keys(parse(release.text('chart/values.yaml')) as object);
+  expect(names.filter((name) => !new RegExp(`\\.Values\\.${name}\\b|"${name}"`).test(text))).toEqual([]);
 });
 
 /** Merges as Helm does: maps recursively, and everything else by replacement. */

@@ -29,18 +29,19 @@ beforeAll(async () => {
   }
 }, 600_000);
 
-describe.each(releases)('release $name', (release) => {
-  test('every operation takes the same locks', () => {
-    expect(missingNames(release.read('locks'), locksByOperation(leases))).toEqual([]);
-  });
+test('every operation takes the same locks', () => {
+  expect(missingNames(newestRelease().read('locks'), locksByOperation(leases))).toEqual([]);
+});
 
-  test('annotations, metadata keys, commit statuses and branches keep their names', () => {
+test.each(releases)(
+  'annotations, metadata keys, commit statuses and branches keep the names of $name',
+  (release) => {
     expect(missingNames(release.read('names'), names)).toEqual([]);
-  });
+  },
+);
 
-  test('metrics keep their types, labels, command names and error codes', () => {
-    expect(missingNames(release.read('metrics'), metrics)).toEqual([]);
-  });
+test('metrics keep their types, labels, command names and error codes', () => {
+  expect(missingNames(newestRelease().read('metrics'), metrics)).toEqual([]);
 });
 
 // The scenario uses no feature that the newest release lacks, so that release must be able to read all it stores.

@@ -1,7 +1,7 @@
 /* The buttons on the messages of a release, and the shortcuts of its Slack app, still work. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { ada, channel, Installation, sam } from './support/installation.ts';
-import { type MessageSample, sampledReleases } from './support/releases.ts';
+import { type MessageSample, newestRelease, sampledReleases } from './support/releases.ts';
 import { Restorer } from './support/restore.ts';
 
 interface Button {
@@ -66,7 +66,7 @@ describe.each(sampledReleases)('release $name', (release) => {
     await expect.poll(() => JSON.stringify(installation.world.slack.modal(sam))).toContain('frozen');
   });
 
-  test.each(release.read('shortcuts'))('the shortcut %s opens a form', async (callbackId) => {
+  test.each(newestRelease().read('shortcuts'))('the shortcut %s opens a form', async (callbackId) => {
     const { world } = installation;
     const ts = await new Restorer(world, release).message({ ts: '', channel, text: 'hello', blocks: [] });
     const message = callbackId.startsWith('message_') ? { channel, ts } : undefined;

@@ -1,4 +1,4 @@
-/* Scripts, coding agents and probes that were written for a release still work with the bundled program. */
+/* Scripts, coding agents and probes that were written for the newest release still work with the bundled program. */
 import type { Client } from '@modelcontextprotocol/client';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type Bundle, buildBundle } from '../../support/bundle.ts';
@@ -6,7 +6,7 @@ import { startBotProcess } from '../../support/start-bot.ts';
 import { reservePorts } from './support/configuration.ts';
 import { Installation } from './support/installation.ts';
 import { breakingChanges } from './support/json-schema.ts';
-import { type McpTool, sampledReleases } from './support/releases.ts';
+import { type McpTool, newestRelease } from './support/releases.ts';
 import { connectMcp, mcpResultFields, runInTerminal } from './support/terminal.ts';
 
 let bundle: Bundle;
@@ -15,7 +15,9 @@ beforeAll(async () => {
 }, 180_000);
 afterAll(() => bundle.remove());
 
-describe.each(sampledReleases)('release $name', (release) => {
+const release = newestRelease();
+
+describe(`release ${release.name}`, () => {
   let installation: Installation;
   beforeAll(async () => {
     installation = await Installation.open(release);

@@ -3,7 +3,6 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type Document, parseDocument } from 'yaml';
-import { openBuild } from '../../../scenarios/compat/outcomes/generated/builds.ts';
 import { giveFluxAgeKey, type HostedRepository, hostRepository } from '../../gitops-world.ts';
 import { startNewUser } from '../../new-user.ts';
 import { type Gitea, startGitea, withToken } from '../../servers/gitea.ts';
@@ -14,6 +13,7 @@ import type { Setup } from '../setup.ts';
 import { write } from '../vault.ts';
 import { makeVaultCa } from '../vault-tls.ts';
 import { paths, reconcile, startControllers, untilReady } from './flux.ts';
+import { buildCommit } from './previous-build.ts';
 import { previousCommit, publishReleases, type Release } from './releases.ts';
 import {
   appFiles,
@@ -33,7 +33,7 @@ export interface Loop extends Setup {
 
 export async function startLoop(): Promise<Loop> {
   // This blocks the process, so it must come before the mock Slack starts.
-  const previousProgram = openBuild(previousCommit).program;
+  const previousProgram = buildCommit(previousCommit);
   const vaultCa = await makeVaultCa();
   const platform = await startPlatform(vaultCa);
   const { adminApi, apps, processes, vault } = platform;

@@ -9,24 +9,14 @@ import { startDefaultsWorld, startOutcomeWorld, staticRoles } from './world.ts';
 
 type Outcomes = Samples['outcomes'];
 
-/** The lines in `frozen` keep their samples, and a world isn't started if all of its lines have one. */
-export async function recordOutcomes(
-  program: Program,
-  hasSettleTime = true,
-  frozen: Outcomes = {},
-): Promise<Outcomes> {
-  const lacks = (lines: readonly string[]): boolean => lines.some((line) => !(line in frozen));
+export async function recordOutcomes(program: Program): Promise<Outcomes> {
   // The worlds run side by side, because the slow start is mostly spent waiting.
-  const [first, second] = await Promise.all([
-    lacks(outcomeLines) ? recordUsualLines(program, hasSettleTime) : {},
-    lacks([...linesWithDefaults, slowStartLine]) ? recordWithDefaults(program, hasSettleTime) : {},
-  ]);
-  const added = Object.entries<OutcomeSample>({ ...first, ...second }).filter(([line]) => !(line in frozen));
-  return { ...frozen, ...Object.fromEntries(added) };
+  const [first, second] = await Promise.all([recordUsualLines(program), recordWithDefaults(program)]);
+  return { ...first, ...second };
 }
 
-async function recordUsualLines(program: Program, hasSettleTime: boolean): Promise<Outcomes> {
-  const world = await startOutcomeWorld(hasSettleTime);
+async function recordUsualLines(program: Program): Promise<Outcomes> {
+  const world = await startOutcomeWorld();
   try {
     return await recordLines(program, world, outcomeLines);
   } finally {
@@ -34,8 +24,8 @@ async function recordUsualLines(program: Program, hasSettleTime: boolean): Promi
   }
 }
 
-async function recordWithDefaults(program: Program, hasSettleTime: boolean): Promise<Outcomes> {
-  const { world, slowDown } = await startDefaultsWorld(hasSettleTime);
+async function recordWithDefaults(program: Program): Promise<Outcomes> {
+  const { world, slowDown } = await startDefaultsWorld();
   try {
     const samples = await recordLines(program, world, linesWithDefaults);
     slowDown();
@@ -58,7 +48,7 @@ async function recordLines(program: Program, world: World, lines: readonly strin
 }
 
 /** The state of each thing that a command can write, by a name that is the same in every run. */
-export function snapshot(world: World): ReadonlyMap<string, unknown> {
+function snapshot(world: World): ReadonlyMap<string, unknown> {
   const { vault, kubernetes, gitHost } = world;
   return new Map<string, unknown>([
     ...vault.list().flatMap((path) => entriesAt(world, path)),

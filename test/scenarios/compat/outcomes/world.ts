@@ -21,27 +21,30 @@ const addedRoles = ['ledger-a', 'ledger-b', 'mixed', 'mealie', 'mealie-a', 'meal
 
 export const staticRoles = ['wallabag-a', 'wallabag-b', 'miniflux', ...addedRoles];
 
-/** `hasSettleTime` is false for a release whose configuration has no such key. */
-export function configurationWith(hasSettleTime: boolean, limits: JsonObject = {}): JsonObject {
-  const settling: JsonObject = hasSettleTime ? { settleSeconds: 0, watchSeconds: 0 } : {};
+function configurationWith(limits: JsonObject = {}): JsonObject {
   return {
     grants: [{ to: ['platform-admins', 'terminal'], may, namespaces: ['*'], paths: ['**'] }],
-    limits: { pauseSeconds: 0, rotationsPerDay: 50, syncSeconds: 40, ...limits, ...settling },
+    limits: {
+      pauseSeconds: 0,
+      rotationsPerDay: 50,
+      syncSeconds: 40,
+      ...limits,
+      settleSeconds: 0,
+      watchSeconds: 0,
+    },
     operations: { leaseSeconds: 120 },
   };
 }
 
 /** A world without `limits.rolloutSeconds`. After `slowDown`, a new pod runs for 40 seconds before it is ready. */
-export async function startDefaultsWorld(
-  hasSettleTime: boolean,
-): Promise<{ world: World; slowDown(): void }> {
+export async function startDefaultsWorld(): Promise<{ world: World; slowDown(): void }> {
   let startMs = quickServers.timing.rolloutMs;
   // The mock reads the time again for each pod, and spends half of it creating the container.
   const rolloutMs = { valueOf: () => startMs } as number;
   const world = await startWorld({
     ...quickServers,
     timing: { ...quickServers.timing, rolloutMs },
-    configuration: configurationWith(hasSettleTime),
+    configuration: configurationWith(),
   });
   const added: readonly App[] = [
     { name: 'shop/login', keys: ['password'], template: { PASSWORD_HASH: '{{ .password | sha256sum }}' } },
@@ -60,8 +63,8 @@ export async function startDefaultsWorld(
   };
 }
 
-export async function startOutcomeWorld(hasSettleTime: boolean): Promise<World> {
-  const configuration = configurationWith(hasSettleTime, { rolloutSeconds: 40 });
+export async function startOutcomeWorld(): Promise<World> {
+  const configuration = configurationWith({ rolloutSeconds: 40 });
   const world = await startWorld({ ...quickServers, configuration });
   await addDatabaseApps(world);
   await addUnusualLogins(world);

@@ -85,13 +85,13 @@ export interface SharedDatabaseSample {
   readonly custom: Readonly<Record<string, string>>;
 }
 
-/** The JSON files of a release, by path without the extension. */
+/** The JSON files of a release, by path without the extension. Older releases only keep `about`, `names`, `steps` and `stored/`. */
 export interface Samples {
   about: { readonly version: string; readonly frozenAt: string; readonly keys: SigningKeys };
   commands: Readonly<Record<string, CommandSample>>;
   shortcuts: readonly string[];
   terminal: Readonly<Record<string, TerminalSample>>;
-  /** By command line. Releases before b2bc3ece don't have this file. */
+  /** By command line. */
   outcomes: Readonly<Record<string, OutcomeSample>>;
   mcp: {
     readonly protocolVersion: string;

@@ -29,6 +29,7 @@ export const grants = [
     to: ['media-team'],
     may: ['read', 'rotate', 'set', 'sync', 'policy', 'freeze', 'propose', 'remove', 'lease'],
     namespaces: ['media', 'home'],
+    paths: ['media/**', 'home/**', 'sonarr', 'radarr', 'prowlarr', 'database/static-creds/wallabag-*'],
   },
   { to: [people.viewer], may: ['read'], namespaces: ['*'] },
   {
@@ -39,24 +40,10 @@ export const grants = [
 ];
 
 /**
- * The same grants, with an explicit list of Vault paths for the media team. Unless Flux deploys the ExternalSecrets,
- * a grant that is limited to namespaces allows writes only to the paths that it lists.
- */
-const grantsWithPaths = grants.map((grant) =>
-  grant.to.includes('media-team')
-    ? {
-        ...grant,
-        paths: ['media/**', 'home/**', 'sonarr', 'radarr', 'prowlarr', 'database/static-creds/wallabag-*'],
-      }
-    : grant,
-);
-
-/**
  * The configuration sections that differ if Argo CD deploys the homelab. `gitops.paths` tells the bot where in the
  * repository to put the ExternalSecret of a new app.
  */
 export const argoCdConfiguration = {
-  grants: grantsWithPaths,
   gitops: { issuer: { name: issuer }, paths: { application: 'apps/{namespace}/{app}/externalsecret.yaml' } },
 };
 

@@ -44,7 +44,7 @@ function homelabWithDates(now: number): VaultSeed {
 /** Starts all the mocks. Unlike `--real`, this needs no server binaries. */
 export async function openStandInScene(options: ClustersOptions): Promise<Scene> {
   const start = (options.clusters ?? 1) > 1 ? startClustersWorld : startWorld;
-  const forDeployer = options.deployer === 'argocd' ? argoCdConfiguration : { grants };
+  const forDeployer = options.deployer === 'argocd' ? argoCdConfiguration : {};
   const garage = await startGarageStandIn();
   const logins = await startAppLogins();
   const world: World & Partial<ClustersWorld> = await start({
@@ -56,7 +56,7 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
       limits: playgroundLimits,
       ...(await pageOnLoopback()),
       ...forDeployer,
-      grants: [...forDeployer.grants, backupsGrant].map((grant) =>
+      grants: [...grants, backupsGrant].map((grant) =>
         start === startWorld ? grant : { ...grant, clusters: ['*'] },
       ),
       ...options.configuration,

@@ -117,7 +117,10 @@ beforeAll(async () => {
     bundle,
     record: (received) => void transcript.push(received),
     configuration: {
-      grants: [{ to: [people.requester], may: ['read', 'propose', 'remove', 'set'], namespaces: ['media'] }],
+      grants: [
+        { to: [people.requester], may: ['read', 'propose', 'remove'], namespaces: ['media'] },
+        { to: [people.requester], may: ['set'], namespaces: ['media'], paths: ['media/**'] },
+      ],
       // No bot dies in these tests, so don't let a slow one on a busy machine count as dead.
       operations: { leaseSeconds: 15 },
     },

@@ -490,9 +490,7 @@ describe('other checks', () => {
         'grants[0] gives powerful permissions (rotate) to every full member of the Slack workspace',
       ),
       expect.stringContaining('grants refer to namespaces that don’t exist (grants[0]: no-such)'),
-      expect.stringContaining(
-        'grants[0] doesn’t list any Vault paths, so its users can’t change some of the secrets in their namespaces',
-      ),
+      expect.stringContaining('grants[0] doesn’t list any Vault paths, so its users can’t change any secret'),
     ]);
   });
 

@@ -89,7 +89,8 @@ async function startTheBot(): Promise<void> {
     record: (received) => void transcript.push(received),
     configuration: {
       grants: [
-        { to: [people.requester], may: ['read', 'propose', 'remove', 'set'], namespaces: ['media'] },
+        { to: [people.requester], may: ['read', 'propose', 'remove'], namespaces: ['media'] },
+        { to: [people.requester], may: ['set'], namespaces: ['media'], paths: ['media/**'] },
         { to: [people.requester], may: ['propose'], namespaces: ['media'], paths: ['media/invites'] },
       ],
       gitops: { issuer: { name: 'letsencrypt' } },

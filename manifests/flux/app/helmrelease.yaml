@@ -24,8 +24,8 @@ spec:
       # Anything that isn't granted is denied.
       grants:
         - { to: [platform-admins], may: [admin], namespaces: ['*'] }
-        # A grant for one team. Without `paths`, it can't change values that other namespaces read.
-        # - { to: [media-team], may: [developer], namespaces: [media] }
+        # A grant for one team. It can only change the values under its `paths`.
+        # - { to: [media-team], may: [developer], namespaces: [media], paths: ['media/**'] }
       # The channel for alerts, and the people to mention in them. Invite the bot to the channel.
       alerts:
         channel: C0000000001

@@ -28,7 +28,7 @@ export interface Deployer {
    * namespaces of the sources (such as Flux GitRepository objects) through which the deployer applies every one of
    * them. The list is empty if any object is not applied from that repository, or if no object is given.
    *
-   * The permission check needs the namespaces: it ignores a source in the grant's own namespaces, which the grant's
+   * The check of a grant without `paths` needs the namespaces: it ignores a source in the grant's own namespaces, which the grant's
    * users may be able to change.
    *
    * Answered from a cache, which tracks the kinds that `SecretSync.definingObjects` returns. Throws cache-not-ready.

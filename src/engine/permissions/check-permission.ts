@@ -96,7 +96,7 @@ interface Rule {
   readonly place: GrantPlace | undefined;
   readonly clusters: ClusterCoverage;
   readonly namespaces: readonly RegExp[];
-  /** If absent, the grant only allows writing to paths that no namespace outside the grant reads. */
+  /** If absent, the grant allows no new write. */
   readonly paths: readonly RegExp[] | undefined;
 }
 
@@ -193,8 +193,12 @@ function whyNotCovered(
   if (scope.isChosen === true)
     return 'doesn’t set `paths`, so it only covers the paths that Chatelaine suggests';
   if (!writePermissions.has(permission)) return undefined;
-  const reason = whyNotExclusive(rule.namespaces, readersOf(scope, ports, rule.place), ports, scope.holders);
-  return reason && `doesn’t set \`paths\`, so it only covers ${reason}`;
+  // Threat: a user who can edit an ExternalSecret points it at another team's path, makes the edit look like Flux's
+  // own, and gets the bot to write there.
+  const isCovered =
+    scope.isRepair === true &&
+    isExclusive(rule.namespaces, readersOf(scope, ports, rule.place), ports, scope.holders);
+  return isCovered ? undefined : 'doesn’t set `paths`, so it doesn’t allow changes in Vault';
 }
 
 /**
@@ -217,37 +221,30 @@ function matchesGrantPaths({ grant, paths = [] }: Rule, { path, role }: Scope): 
 const writePermissions: ReadonlySet<Permission> = new Set(['rotate', 'set', 'policy']);
 
 /**
- * Returns the condition that a path fails, or undefined if it is exclusive to these namespaces.
- * A path is exclusive if no other
- * namespace reads it, and Flux applies all its ExternalSecrets from the reviewed repository, through a source outside
- * these namespaces.
- *
- * Threat: a user who can write an ExternalSecret points it at another team's path, and gets the bot to write there.
+ * Whether a value appears to belong to these namespaces alone: no other namespace has it, and Flux applies all its
+ * ExternalSecrets from the reviewed repository, through a source outside these namespaces. The team can forge this, so
+ * it never allows a new write.
  */
-function whyNotExclusive(
+function isExclusive(
   namespaces: readonly RegExp[],
   readers: readonly ObjectName[],
   ports: ReaderPorts,
   holders: Scope['holders'] = [],
-): string | undefined {
-  if (![...readers, ...holders].every(({ namespace }) => inNamespaces(namespaces, namespace)))
-    return 'paths that aren’t shared with namespaces outside the grant';
-  const isApproved = (reader: ObjectName): boolean =>
+): boolean {
+  const isReviewed = (reader: ObjectName): boolean =>
     ports.deployer
       .reviewedSources(ports.secretSync.definingObjects(reader))
       .some((source) => !inNamespaces(namespaces, source));
-  if (readers.length > 0 && readers.every(isApproved)) return undefined;
-  return ports.deployer.cannotVerifyReview === true
-    ? 'secrets that are deployed from Git. Chatelaine can’t verify that in this cluster'
-    : 'secrets that Flux deploys from Git';
+  return (
+    readers.length > 0 &&
+    [...readers, ...holders].every(({ namespace }) => inNamespaces(namespaces, namespace)) &&
+    readers.every(isReviewed)
+  );
 }
 
-/** Whether a grant for these namespaces, without paths, lets people write to this path. */
-export function isExclusivePath(namespaces: readonly string[], path: VaultPath, ports: ReaderPorts): boolean {
-  return (
-    whyNotExclusive(namespaces.map(compilePattern), ports.secretSync.possibleReadersOf(path), ports) ===
-    undefined
-  );
+/** Whether a path or a role appears to belong to these namespaces alone. Throws cache-not-ready. */
+export function isExclusiveTo(namespaces: readonly string[], scope: Scope, ports: ReaderPorts): boolean {
+  return isExclusive(namespaces.map(compilePattern), readersOf(scope, ports, undefined), ports);
 }
 
 /** A grant's `namespaces` apply in each of its clusters. */

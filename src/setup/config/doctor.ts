@@ -1,14 +1,15 @@
 /** The doctor check for settings that are valid but probably not intended. */
 
 import type { Call } from '../../core/async/call.ts';
+import type { Text } from '../../core/cards/card.ts';
 import { isKnownError } from '../../core/errors.ts';
-import type { ObjectName, VaultPath } from '../../core/names/names.ts';
-import type { Deployer } from '../../core/ports/deployer.ts';
 import { type DoctorCheck, type Finding, findingsFor, listSome } from '../../core/ports/doctor.ts';
 import type { FleetMount } from '../../core/ports/fleet.ts';
 import type { SecretSync } from '../../core/ports/secret-sync.ts';
-import { isExclusivePath, reachesEveryPath } from '../../engine/permissions/check-permission.ts';
+import { credentialsPath } from '../../core/ports/vault.ts';
+import { isExclusiveTo, reachesEveryPath } from '../../engine/permissions/check-permission.ts';
 import { matchesPattern } from '../../engine/permissions/patterns.ts';
+import type { PathReaders, ReaderPorts, Scope } from '../../engine/permissions/permissions.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import { layoutOf } from './fleet-layout.ts';
 import type { Configuration } from './schema/schema.ts';
@@ -24,9 +25,8 @@ export interface ConfigurationCheckOptions {
   readonly readers: () => SecretReaders | undefined;
 }
 
-interface SecretReaders {
-  readonly secretSync: Pick<SecretSync, 'externalSecrets' | 'readersOf' | 'definingObjects'>;
-  readonly deployer: Pick<Deployer, 'reviewedSources' | 'cannotVerifyReview'>;
+interface SecretReaders extends ReaderPorts {
+  readonly secretSync: PathReaders & Pick<SecretSync, 'externalSecrets'>;
 }
 
 const findings = findingsFor('Configuration');
@@ -209,42 +209,22 @@ function checkCoverage(
     const { namespaces, paths, may } = grant;
     const isNarrow = !reachesEveryPath({ namespaces }) && namespaces.length > 0;
     if (!isNarrow || !may.some((permission) => writePermissions.includes(permission))) return [];
-    const { secretSync, deployer } = readers;
-    const read = secretSync
-      .externalSecrets()
-      .filter(({ namespace }) => namespaces.some((pattern) => matchesPattern(pattern, namespace)))
-      .flatMap(pathsOf);
-    // There can be thousands of paths, so count only the ExternalSecrets that are known to read each one. Those whose
-    // store may be the same Vault under another address are slower to find, and are checked only before a write.
-    const direct = {
-      possibleReadersOf: (path: VaultPath) => secretSync.readersOf(path),
-      readersOfRole: () => [],
-      definingObjects: (secret: ObjectName) => secretSync.definingObjects(secret),
-    };
-    const all = [...new Set(read)].toSorted();
-    const own = new Set(
-      all.filter((path) => isExclusivePath(namespaces, path, { secretSync: direct, deployer })),
-    );
-    const foreign = all.filter((path) => !own.has(path));
     const key = `grants[${index}]`;
     if (reachesEveryPath(grant)) {
       return [
         findings.warning(
           `${key} covers every Vault path, so anyone who can create an ExternalSecret in its namespaces can use the grant to change other teams’ secrets`,
           `namespaces: ${namespaces.join(', ')}; paths: ${paths?.join(', ')}`,
-          ['To limit the grant to the team’s own paths, set ', { code: pathsToPaste([...own]) }],
+          advisePaths(namespaces, readers),
         ),
       ];
     }
-    if (paths !== undefined || foreign.length === 0) return [];
+    if (paths !== undefined) return [];
     return [
       findings.warning(
-        `${key} doesn’t list any Vault paths, so its users can’t change some of the secrets in their namespaces`,
-        listSome(foreign, 5),
-        [
-          `${whyNotCovered(deployer)} To allow changes to these secrets, add this to the grant: `,
-          { code: pathsToPaste([...own, ...foreign]) },
-        ],
+        `${key} doesn’t list any Vault paths, so its users can’t change any secret, and their scheduled rotations are skipped`,
+        `namespaces: ${namespaces.join(', ')}`,
+        advisePaths(namespaces, readers),
       ),
     ];
   });
@@ -254,9 +234,36 @@ const writePermissions: readonly string[] = ['rotate', 'set', 'policy'];
 
 const maxPasted = 30;
 
-function pathsToPaste(paths: readonly VaultPath[]): string {
-  const more = paths.length > maxPasted ? ', …' : '';
-  return `paths: [${paths.slice(0, maxPasted).join(', ')}${more}]`;
+/**
+ * Threat: a team points an ExternalSecret at another team's path, and an admin pastes that path into the grant. So the
+ * line only has the paths and roles that appear to be the team's own.
+ */
+function advisePaths(namespaces: readonly string[], readers: SecretReaders): Text {
+  const scopes = readers.secretSync
+    .externalSecrets()
+    .filter(({ namespace }) => namespaces.some((pattern) => matchesPattern(pattern, namespace)))
+    .flatMap((secret): readonly (readonly [string, Scope])[] => [
+      ...pathsOf(secret).map((path) => [path, { path }] as const),
+      ...(secret.staticRoles ?? []).map((role) => [credentialsPath(role), { role }] as const),
+    ]);
+  const own: string[] = [];
+  const others: string[] = [];
+  for (const [name, scope] of new Map(scopes.toSorted(([a], [b]) => a.localeCompare(b)))) {
+    // There can be thousands of paths, and finding a path's readers is slow.
+    if (own.length > maxPasted) break;
+    (isExclusiveTo(namespaces, scope, readers) ? own : others).push(name);
+  }
+  const caution =
+    others.length === 0
+      ? ''
+      : ` The team’s ExternalSecrets read ${listSome(others, 5)}, which may belong to someone else. Only add those that the team should be able to change.`;
+  if (own.length === 0) return `List the team’s own Vault paths in the grant’s \`paths\`.${caution}`;
+  const more = own.length > maxPasted ? ', …' : '';
+  return [
+    'Check that these paths are the team’s own, then set ',
+    { code: `paths: [${own.slice(0, maxPasted).join(', ')}${more}]` },
+    ` in the grant.${caution}`,
+  ];
 }
 
 /**
@@ -364,10 +371,4 @@ export function checkApprovers({ git }: Configuration): readonly Finding[] {
 export function configurationErrorFindings(faults: readonly string[]): readonly Finding[] {
   const fix = 'Correct the configuration file. See docs/configuration.md for the available settings.';
   return faults.map((fault) => findings.error(fault, 'found while validating the configuration file', fix));
-}
-
-function whyNotCovered({ cannotVerifyReview }: SecretReaders['deployer']): string {
-  return cannotVerifyReview === true
-    ? 'In this cluster, the bot can’t tell which team owns a secret, so each grant must list the Vault paths that its users can change.'
-    : 'Without that setting, a grant excludes secrets that are shared with other namespaces, and secrets that Flux doesn’t deploy from Git.';
 }

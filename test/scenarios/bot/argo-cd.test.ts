@@ -75,13 +75,11 @@ describe('with Argo CD', () => {
     expect(text).toContain('Argo CD can’t decrypt');
   });
 
-  test('a grant without paths can’t rotate, and the doctor lists the paths to add', async () => {
+  test('a grant without paths can’t rotate, and the doctor suggests no path', async () => {
     const { text } = await ask(world, '/secret rotate media/sonarr SONARR_API_KEY', { as: people.viewer });
-    expect(text).toContain('deployed from Git. Chatelaine can’t verify that in this cluster');
+    expect(text).toContain('Your grant doesn’t set');
     const doctor = await ask(world, '/vault doctor --all', { about: 'grants[1]' });
-    expect(doctor.text).toMatch(
-      /grants\[1\] doesn’t list any Vault paths.*each grant must list the Vault paths that its users can change/s,
-    );
+    expect(doctor.text).toMatch(/grants\[1\] doesn’t list any Vault paths.*List the team’s own Vault paths/s);
     expect(doctor.text).toContain('Argo CD is deploying to this cluster');
   });
 

@@ -39,17 +39,12 @@ async function inject(world: BotWorld, path: string): Promise<void> {
 }
 
 describe('a workload that reads the path without External Secrets', () => {
-  test('counts for a grant without paths, and for a freeze of its namespace', async () => {
-    const team = { ...admin, to: [people.requester], namespaces: ['media', 'home'] };
-    const world = await startBotWorld({ configuration: { grants: [admin, team] } });
+  test('counts for a freeze of its namespace, and for a removal', async () => {
+    const world = await startBotWorld({ configuration: { grants: [admin] } });
     onTestFinished(() => world.close());
     const rotate = '/secret rotate media/jellyfin api-key --location vault-only';
-    expect((await ask(world, rotate, asRobin)).state).toBe('success');
     await inject(world, 'media/jellyfin');
     const { length } = world.vault.versions('media/jellyfin');
-    expect((await ask(world, rotate, asRobin)).text).toContain(
-      'aren’t shared with namespaces outside the grant',
-    );
     expect((await ask(world, '/secret freeze billing --reason audit')).text).toContain('are frozen');
     expect((await ask(world, rotate)).text).toContain('billing have been frozen');
     expect(world.vault.versions('media/jellyfin')).toHaveLength(length);

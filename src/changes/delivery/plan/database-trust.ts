@@ -27,7 +27,7 @@ export async function readersForDatabases(
   const { secretSync, deployer, permissions, actor } = context;
   const namespaces = [...new Set(secretSync.readersOf(path).map(({ namespace }) => namespace))];
   if (namespaces.length === 1) return readers;
-  // A grant without `paths` never covers a path that has an unreviewed ExternalSecret, unless it covers all namespaces.
+  // A grant without `paths` never allows a rotation, unless it covers all namespaces.
   const isGranted = (): boolean =>
     namespaces.some((namespace) => permissions.allows(actor, 'rotate', { namespace, path }));
   const isTrusted = await Promise.all(

@@ -146,7 +146,9 @@ function assertWindowOpen(schedule: Schedule | undefined, now: number): void {
 async function planWave(context: StepContext<BatchState>, size: number): Promise<void> {
   await requireLoadedClusters(context);
   const batch = context.state;
-  const planning = planContextOf({ ...context, call: deciding(context.call) }, batch.settings);
+  // A night's batch includes the items that it must refuse, so a takeover mustn't make them pass as running work.
+  const { permissions } = isScheduled(batch) ? context.fleet.viewOf(context.view) : context;
+  const planning = planContextOf({ ...context, permissions, call: deciding(context.call) }, batch.settings);
   const rotations = [...batch.rotations];
   const candidates = [...candidatesForWave(batch, size)];
   const wave: RunningRotation[] = [];

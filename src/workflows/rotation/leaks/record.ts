@@ -64,11 +64,12 @@ function mayReport(context: Context, leaked: LeakedRole | LeakedObjectName): boo
   const namespace = namespaceOf(leaked.target);
   return 'kind' in leaked
     ? mountViews(context.fleet).some(({ permissions }) =>
-        permissions.allows(context.actor, 'rotate', { namespace, path: leaked.path }),
+        permissions.allows(context.actor, 'rotate', { namespace, path: leaked.path, isRepair: true }),
       )
     : inView(context, leaked.view).permissions.allows(context.actor, 'rotate', {
         namespace,
         role: leaked.role,
+        isRepair: true,
       });
 }
 
@@ -263,7 +264,7 @@ async function recordPath(
   { only, memory, addGap }: PathReport,
 ): Promise<readonly PathUpdate[]> {
   const { vault, call, permissions, actor } = context;
-  permissions.require(actor, 'rotate', { namespace: namespaceOf(target), path });
+  permissions.require(actor, 'rotate', { namespace: namespaceOf(target), path, isRepair: true });
   const { names } = findLeaves(await existingKeys(vault, path, call));
   const former = only?.every((key) => names.includes(key))
     ? []

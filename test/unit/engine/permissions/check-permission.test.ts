@@ -12,6 +12,7 @@ import {
   type Permissions,
   permissionNames,
   type Scope,
+  toFinishWork,
 } from '../../../../src/engine/permissions/permissions.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
 import { FakeFlux } from '../../../support/fake-flux.ts';
@@ -168,27 +169,41 @@ describe('a namespace grant without paths', () => {
     path: VaultPath.parse(path),
   });
 
-  test.each<[path: string, rights: readonly Permission[]]>([
-    ['media/sonarr', ['read', 'rotate', 'set', 'policy', 'propose']],
+  test('allows no write, even to a path that only Flux’s own ExternalSecret reads', () => {
+    const scope = inMedia('media/sonarr');
+    const given = permissionNames.filter((each) => permissions.allows(mediaPerson, each, scope));
+    expect(given).toEqual(['read', 'propose']);
+  });
+
+  test.each([
+    ['media/sonarr', true],
     // Read by ExternalSecrets of other namespaces, too.
-    ['security/dex', ['read', 'propose']],
-    ['media/jellyfin', ['read', 'propose']],
+    ['security/dex', false],
+    ['media/jellyfin', false],
     // Read by an ExternalSecret that differs from what Flux applied.
-    ['talos/root', ['read', 'propose']],
+    ['talos/root', false],
     // Not read by any ExternalSecret.
-    ['talos/other', ['read', 'propose']],
-  ])('covers %s for %j', (path, expected) => {
-    const given = permissionNames.filter((right) => permissions.allows(mediaPerson, right, inMedia(path)));
-    expect(given).toEqual(permissionNames.filter((right) => expected.includes(right)));
+    ['talos/other', false],
+  ])('allows a repair of %s: %s', (path, expected) => {
+    expect(permissions.allows(mediaPerson, 'rotate', { ...inMedia(path), isRepair: true })).toBe(expected);
+  });
+
+  test('allows no repair of a value that a workload in another namespace holds', () => {
+    const holders = [{ namespace: Namespace.parse('billing') }];
+    const scope = { ...inMedia('media/sonarr'), isRepair: true, holders } as const;
+    expect(permissions.allows(mediaPerson, 'rotate', scope)).toBe(false);
+  });
+
+  test('lets only the requester finish running work', () => {
+    const allowsDuring = (requester: typeof admin) =>
+      toFinishWork(permissions, requester).allows(mediaPerson, 'set', inMedia('media/sonarr'));
+    expect([allowsDuring(mediaPerson), allowsDuring(admin)]).toEqual([true, false]);
   });
 
   test('explains a refusal', () => {
-    const adviceAt = (path: string) =>
-      refusalOf(() => permissions.require(mediaPerson, 'rotate', inMedia(path))).next;
-    expect(adviceAt('security/dex')).toBe(
-      'Your grant doesn’t set `paths`, so it only covers paths that aren’t shared with namespaces outside the grant. Ask an admin to add security/dex to the grant’s `paths`.',
+    expect(refusalOf(() => permissions.require(mediaPerson, 'rotate', inMedia('media/sonarr'))).next).toBe(
+      'Your grant doesn’t set `paths`, so it doesn’t allow changes in Vault. Ask an admin to add media/sonarr to the grant’s `paths`.',
     );
-    expect(adviceAt('talos/root')).toContain('only covers secrets that Flux deploys from Git');
   });
 
   test('does not trust a source in the same namespace, which anyone with write access could create', () => {
@@ -197,7 +212,7 @@ describe('a namespace grant without paths', () => {
       permissionsFrom([forged], { secretSync: tenants, deployer: new FakeFlux() }).allows(
         mediaPerson,
         'rotate',
-        inMedia('media/sonarr'),
+        { ...inMedia('media/sonarr'), isRepair: true },
       ),
     ).toBe(false);
   });

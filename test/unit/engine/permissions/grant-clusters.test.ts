@@ -123,17 +123,20 @@ describe.each([{ path }, { role }])('a write to %j', (scope) => {
 
   test('is refused while a cluster is unreachable, unless the grant does not depend on the readers', () => {
     const options = { unreachable: 'production' };
+    const repair = { ...scope, isRepair: true };
     for (const narrow of [granted(['staging']), granted(['*'], ['media'], 'none')]) {
-      expect(open([narrow], options).rotates(scope)).toBe(false);
-      expect(open([narrow], options).refusal(scope).problem).toContain('production');
-      expect(open([narrow, granted(['*'])], options).rotates(scope)).toBe(true);
+      expect(open([narrow], options).rotates(repair)).toBe(false);
+      expect(open([narrow], options).refusal(repair).problem).toContain('production');
+      expect(open([narrow, granted(['*'])], options).rotates(repair)).toBe(true);
     }
   });
 
-  test('without paths, needs a source outside the grant’s namespaces', () => {
+  test('without paths, is only allowed as a repair, with a source outside the grant’s namespaces', () => {
     const grants = [granted(['staging'], ['media'], 'none')];
-    expect(open(grants).rotates(scope)).toBe(true);
-    expect(open(grants, { sources: ['staging:media'] }).rotates(scope)).toBe(false);
+    const repair = { ...scope, isRepair: true };
+    expect(open(grants).rotates(scope)).toBe(false);
+    expect(open(grants).rotates(repair)).toBe(true);
+    expect(open(grants, { sources: ['staging:media'] }).rotates(repair)).toBe(false);
   });
 });
 

@@ -10,7 +10,9 @@ import { FakeFlux } from '../../../support/fake-flux.ts';
 
 const replicas = [{ name: 'vault-0', address: 'http://vault-0.vault-internal.security.svc:8200' }];
 const vault = { address: 'http://vault.security.svc:8200', auth: { kubernetes: {} }, replicas };
-const grants = [{ to: ['U0ADMIN'], may: ['read', 'rotate'], namespaces: ['media', 'home-*'] }];
+const grants = [
+  { to: ['U0ADMIN'], may: ['read', 'rotate'], namespaces: ['media', 'home-*'], paths: ['media/**'] },
+];
 const git = { repository: 'homelab/cluster', auth: { token: { env: 'TOKEN' } } };
 const existing = ['chatelaine', 'home-lab', 'media'];
 const cluster = new FakeCluster();
@@ -124,14 +126,17 @@ describe('the configuration inspector', () => {
     expect(wrong[0]).toContain(wanted);
   });
 
-  test('suggests paths for a grant that has none and doesn’t cover everything its namespaces read', async () => {
-    const { configuration } = readConfiguration(stringify({ vault, grants }), 'c.yaml', environment);
+  test('suggests only the team’s own paths for a grant that has none', async () => {
+    const text = stringify({ vault, grants: [{ ...grants[0], paths: undefined }] });
+    const { configuration } = readConfiguration(text, 'c.yaml', environment);
     const shared = new FakeCluster();
     shared.add(
       externalSecret('media/sonarr', ['media/sonarr']),
       externalSecret('media/mail', ['shared/smtp']),
       externalSecret('security/mail', ['shared/smtp']),
+      externalSecret('media/by-hand', ['talos/root']),
     );
+    shared.changedByHand.add('media/by-hand');
     const inspector = createConfigurationDoctorCheck({
       configuration,
       namespaces: async () => existing,
@@ -140,8 +145,10 @@ describe('the configuration inspector', () => {
     expect(await inspector.inspect(call)).toContainEqual(
       expect.objectContaining({
         state: 'warning',
-        evidence: expect.stringContaining('shared/smtp'),
-        fix: expect.arrayContaining([{ code: 'paths: [media/sonarr, shared/smtp]' }]),
+        fix: expect.arrayContaining([
+          { code: 'paths: [media/sonarr]' },
+          expect.stringContaining('shared/smtp, talos/root, which may belong to someone else'),
+        ]),
       }),
     );
   });

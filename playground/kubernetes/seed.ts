@@ -217,7 +217,7 @@ function seedWorkloads(): readonly Manifest[] {
       container: env('JELLYFIN_API_KEY', 'jellyfin-secret', 'api-key'),
     }),
     workload('Deployment', 'home', 'homarr', {
-      // This dashboard is known to reread its files. Nobody has said whether Home Assistant does, so the bot asks.
+      // This dashboard is known to reread its files. Nobody has said whether Home Assistant does, so the bot restarts it.
       image: 'ghcr.io/gethomepage/homepage:v1.4.6',
       ...mounted('homarr-secret'),
     }),

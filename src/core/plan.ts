@@ -3,8 +3,6 @@
 import { z } from 'zod';
 import type { BotCommand } from './cards/bot-command.ts';
 import { errorBeforeChange } from './errors.ts';
-import type { Focus } from './names/locate.ts';
-import type { ObjectName, VaultMount, VaultPath } from './names/names.ts';
 
 /** `label` introduces a step on a card. `meaning` documents the action for JSON output. */
 export const planActions = {
@@ -99,19 +97,12 @@ export const PlanStep = z.strictObject({
 export type PlanStep = z.infer<typeof PlanStep> & {
   /** Set if the requester may not see the object. Such a step is only counted. */
   readonly isHidden?: boolean;
-  readonly question?: MountQuestion;
+  readonly question?: never;
   /** What to offer first, if the requester is asked whether to take this step. */
   readonly instead?:
     | { readonly label: string; readonly command: BotCommand; readonly opensForm?: boolean }
     | undefined;
 };
-
-/** Asks whether a workload rereads the file in which it mounts a path's value. */
-export interface MountQuestion {
-  readonly view: Focus & { readonly vault: string; readonly mount: VaultMount };
-  readonly path: VaultPath;
-  readonly workload: ObjectName & { readonly kind: string };
-}
 
 /** An operation with its initial state. */
 export interface PlannedOperation {

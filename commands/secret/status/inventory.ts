@@ -23,7 +23,7 @@ import {
 } from '../../../src/changes/holders/newest-value.ts';
 import { unsupportedPathHolder } from '../../../src/changes/holders/unsupported-holders.ts';
 import { predictVersionEffects } from '../../../src/changes/holders/version-effects.ts';
-import { isBehind, isOutdated } from '../../../src/changes/holders/workload-values.ts';
+import { isBehind, isOutdated, mayHaveReloaded } from '../../../src/changes/holders/workload-values.ts';
 import { withReading } from '../../../src/changes/reading/reading.ts';
 import type { Holder, HolderState, Inventory } from '../../../src/changes/verdict/inventory.ts';
 import { attempt } from '../../../src/core/async/interruption.ts';
@@ -31,7 +31,7 @@ import { formatPlainName } from '../../../src/core/names/locate.ts';
 import { formatObjectName, lowerCase } from '../../../src/core/names/names.ts';
 import { staleCacheLinesBesideHolders } from '../../../src/core/ports/cluster.ts';
 import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
-import { isReconciled } from '../../../src/core/ports/workloads.ts';
+import { isReconciled, isRereadingUnknown } from '../../../src/core/ports/workloads.ts';
 import { type CreationRefusal, isFailure } from '../../../src/core/reasons/pods.ts';
 import type { Reason } from '../../../src/core/reasons/reason.ts';
 import { unsupportedPathsOf } from '../../../src/engine/permissions/unsupported-paths.ts';
@@ -218,6 +218,10 @@ function valueState(
   if (uses.some(({ workload }) => workload.hasValuesError))
     return { state: isStale ? 'stale' : 'unverifiable', reason: { code: 'values-error' } };
   if (isStale) return staleState(uses, newest);
+  const mayHaveMissedFile = (each: ObservedConsumer): boolean =>
+    isRereadingUnknown(each.workload) &&
+    newest.some((version) => isBehind(each, version, 'no') && !mayHaveReloaded(each, version));
+  if (uses.some(mayHaveMissedFile)) return { state: 'unverifiable', reason: { code: 'may-not-reread' } };
   if (isAnyBehind('no')) return { state: 'unverifiable', reason: { code: 'restarted-in-same-second' } };
   if (isAnyBehind('unknown')) return { state: 'unverifiable', reason: { code: 'no-restart-seen' } };
   if (uses.some(({ reader }) => unverifiedReaders.has(formatObjectName(reader))))

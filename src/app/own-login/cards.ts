@@ -61,6 +61,7 @@ export function describeOwnPlan(
     request.command.name !== 'secret new' && wayBack !== undefined && describeWayBack(request, wayBack, mode),
     restored !== undefined && `To copy v${restored}, Chatelaine reads its values with your token.`,
     rereads === false &&
+      request.command.name === 'secret policy' &&
       'With --no-rereads, the workloads that mount the value are restarted after a change.',
     every !== 'never' && 'Reminders require a running bot. To install it, run `chatelaine init`.',
     tokenExpires !== undefined && [

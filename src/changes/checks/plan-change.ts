@@ -7,7 +7,7 @@ import { previewDelivery } from '../delivery/plan/plan.ts';
 import { confirmRegeneration } from '../delivery/plan/regeneration.ts';
 import type { DeliveryState } from '../delivery/state.ts';
 import { noteAmbiguousPaths } from '../holders/ambiguous-paths.ts';
-import { withBlockedServersSkipped } from './blocked-servers.ts';
+import { withBlockedRestartsSkipped } from './blocked-restarts.ts';
 import type { ChangeCheck, KvWrite, PlannedChange } from './change.ts';
 import { deliveryChecks, isUndo } from './delivery-checks.ts';
 import { noteFailingReaders } from './failing-readers.ts';
@@ -41,7 +41,11 @@ export async function planChange(
     change.deniedRestarts ?? findDeniedRestarts(context, recipients, request),
   ]);
   const own = source.type === 'kv' ? [source] : [];
-  const possible = await withBlockedServersSkipped(context, { ...change, delivery: preview, deniedRestarts });
+  const possible = await withBlockedRestartsSkipped(context, {
+    ...change,
+    delivery: preview,
+    deniedRestarts,
+  });
   const delivery = isUndo(source) ? possible : await checkRestarts(context, possible, own);
   try {
     for (const check of checks)

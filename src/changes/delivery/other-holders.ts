@@ -9,9 +9,6 @@ import { type OtherHolder, unverifiableHolder } from './state.ts';
 /** Limits the list, because it is saved in the operation's journal. */
 const maxHolders = 30;
 
-/** The reasons that don't prevent success. */
-const harmlessCodes = ['unwatched-mount', 'rerun-by-reloader'] as const;
-
 /**
  * Searches for such objects, and changes nothing. If the bot can't read a place where they might be, that place gets
  * an entry too. So an empty list means that there really are none.
@@ -33,25 +30,19 @@ export async function findOtherHolders(
     return [unverifiableHolder({ kind: '', name: 'the cluster', reason })];
   }
   const found = await workloads.otherHolders(locations, call);
-  const harmless = harmlessCodes.flatMap((code) =>
-    limitHolders(
-      found.filter(({ reason }) => reason.code === code),
-      { code },
-    ),
+  const { harmless = [], open = [] } = Object.groupBy(found, ({ reason }) =>
+    reason.code === 'rerun-by-reloader' ? 'harmless' : 'open',
   );
   return uniqueHolders([
-    ...limitHolders(
-      found.filter(({ reason }) => harmlessCodes.every((code) => code !== reason.code)),
-      { code: 'too-many-holders' },
-    ),
-    ...harmless.map((each) => ({ ...each, state: 'unaffected' as const })),
+    ...limitHolders(open, { code: 'too-many-holders' }),
+    ...limitHolders(harmless, { code: 'rerun-by-reloader' }).map((each) => ({
+      ...each,
+      state: 'unaffected' as const,
+    })),
   ]);
 }
 
-/**
- * Whether the holder is a pod that the bot can't restart, but whose file the kubelet updates. It is stored as
- * `unaffected`, because the previous release accepts no other state that allows success.
- */
+/** Whether the holder is a pod that the bot can't restart, but whose file the kubelet updates. */
 export function isMountOnly({ reason }: Pick<OtherHolder, 'reason'>): boolean {
   return reason?.code === 'unwatched-mount';
 }

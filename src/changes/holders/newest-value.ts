@@ -11,7 +11,7 @@ import {
 } from '../../core/ports/vault.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
 import { readAddedKeys } from '../../keys/metadata/added-keys.ts';
-import { hadStaleRead } from '../../keys/metadata/changes.ts';
+import { hadStaleRead, readChanges, type VersionChange } from '../../keys/metadata/changes.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';
 import { readSeenSecrets } from '../../keys/metadata/seen-secrets.ts';
 import { findPendingKeys, findUnverifiedWrites } from '../../keys/metadata/unverified-writes.ts';
@@ -39,6 +39,8 @@ export interface NewestValue extends Pick<RestartRules, 'isOtherLogin'> {
   readonly isProven: boolean;
   /** Set if the value was verified in only some clusters. Tells whether a namespace is in one of them. */
   readonly isProvenIn?: ((namespace: string) => boolean) | undefined;
+  /** Whether the value is in a file that the workload isn't known to reread, so that its verification may rest on trust. */
+  readonly isInUnreadFile?: ((consumer: Consumer) => boolean) | undefined;
   /** Set if only some keys are known to have changed. Absent if any key may have changed. */
   readonly partial?: PartialChange | undefined;
 }
@@ -60,6 +62,8 @@ export interface NewestVersion extends NewestValue {
   readonly seenBefore: ReadonlyMap<string, string>;
   /** The keys whose last write by the bot hasn't reached all their holders. Others may have changed too. */
   readonly pendingKeys?: readonly KeyName[];
+  /** Absent if the bot didn't write the version. */
+  readonly change?: VersionChange | undefined;
   /** The keys that the bot has written since an earlier version, without verifying them. Absent if unknown. */
   readonly unverified?: { readonly base: NewestVersion; readonly keys: readonly KeyName[] };
 }
@@ -89,6 +93,7 @@ function describeVersion(path: VaultPath, metadata: VersionMetadata): NewestVers
     ...(hadStaleRead(metadata, version) && { hadStaleRead: true }),
     isProven: readVerifiedVersion(metadata) === version,
     isProvenIn: partlyVerified?.version === version ? partlyVerified.covers : undefined,
+    change: readChanges(metadata).get(version),
     seenBefore: readSeenSecrets(metadata),
   };
 }

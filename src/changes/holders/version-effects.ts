@@ -6,6 +6,7 @@
 import { attempt } from '../../core/async/interruption.ts';
 import { formatObjectName, type KeyName } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import { isRereadingUnknown } from '../../core/ports/workloads.ts';
 import type { SyncDoubt } from '../../core/reasons/external-secrets.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
 import { uniqueHolders } from '../delivery/other-holders.ts';
@@ -13,6 +14,7 @@ import type { PlanContext } from '../delivery/plan/context.ts';
 import type { Recipients } from '../delivery/plan/recipients.ts';
 import { formatWorkload, type OtherHolder } from '../delivery/state.ts';
 import { mayUseOtherStore } from '../overrides/other-stores.ts';
+import { followsAnswer } from '../reading/reading.ts';
 import { unlistedKeysHolder } from '../references/holders.ts';
 import type { NewestValue, NewestVersion, PartialChange } from './newest-value.ts';
 import { recipientsOfKeys } from './recipients.ts';
@@ -57,8 +59,29 @@ async function predictOne(
     const pending: Pick<Recipients, 'others'> =
       earlier.length > 0 ? await recipientsOfKeys(context, { path, keys: earlier, isWritten: true }) : {};
     const others = uniqueHolders([...(recipients.others ?? []), ...(pending.others ?? [])]);
-    return { version: { ...version, partial }, others, doubtAbout: recipients.doubtAbout };
+    const isInUnreadFile = await findUnreadFiles(context, version, recipients);
+    return { version: { ...version, partial, isInUnreadFile }, others, doubtAbout: recipients.doubtAbout };
   }).recover((error) => ({ version, others: [unlistedKeysHolder(context.vault, path, error.problem)] }));
+}
+
+/** A version can be verified without a restart, by `--rereads` for one run. Nothing stores that answer. */
+async function findUnreadFiles(
+  context: PlanContext,
+  { path, isProven, change }: NewestVersion,
+  all: Recipients,
+): Promise<NewestValue['isInUnreadFile']> {
+  const mounters = ({ consumers }: Recipients): readonly Consumer[] =>
+    consumers.filter(({ workload }) => followsAnswer(workload) && isRereadingUnknown(workload));
+  // An undo leaves the pods running that never got the value that it takes back.
+  if (!isProven || change?.restores !== undefined || mounters(all).length === 0) return undefined;
+  const keys = change?.keys.length === change?.keyCount ? change?.keys : undefined;
+  const reached = keys ? await recipientsOfKeys(context, { path, keys, isWritten: true }) : all;
+  const names = new Set(mounters(reached).map(keyOf));
+  return (consumer) => names.has(keyOf(consumer));
+}
+
+function keyOf({ workload, reader }: Consumer): string {
+  return `${formatWorkload(workload)} ${formatObjectName(reader)}`;
 }
 
 /**
@@ -85,8 +108,6 @@ function partialChange(
   base: NewestValue,
   { readers, consumers, possibleConsumers = [] }: Recipients,
 ): PartialChange {
-  const keyOf = ({ workload, reader }: Consumer): string =>
-    `${formatWorkload(workload)} ${formatObjectName(reader)}`;
   const changedReaders = new Set(readers.map(formatObjectName));
   const affected = new Map(
     [...consumers, ...possibleConsumers]

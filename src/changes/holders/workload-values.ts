@@ -2,8 +2,9 @@
 
 import type { Pod } from '../../core/ports/pods.ts';
 import {
-  ignoresFileUpdates,
   isReconciled,
+  isRereadingUnknown,
+  mayIgnoreFileUpdates,
   readsAnyKey,
   reconcilerOf,
   type Workload,
@@ -13,7 +14,6 @@ import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
 import type { ObservedConsumer } from '../delivery/observe-pods.ts';
 import { roundingMs } from '../delivery/plan/refresh-delay.ts';
 import { keepsPreviousValue } from '../delivery/plan/restart-decision.ts';
-import { mayRereadFile } from '../reading/reading.ts';
 import { type ReadsValue, valueReadAt } from '../verdict/pod-values.ts';
 import { hasRead, inSecretSince, isMarkedVerified, type NewestValue, wasVerified } from './newest-value.ts';
 
@@ -26,6 +26,7 @@ export function isBehind(consumer: ObservedConsumer, newest: NewestValue, answer
 
 /** Whether a workload certainly still has an older value than one of these. */
 export function isOutdated(consumer: ObservedConsumer, newest: readonly NewestValue[]): boolean {
+  if (isRereadingUnknown(consumer.workload)) return false;
   return newest.some((each) => isBehind(consumer, each, 'no') && !mayHaveReloaded(consumer, each));
 }
 
@@ -45,15 +46,6 @@ export function mayHaveReloaded(consumer: ObservedConsumer, newest: NewestValue)
 /** The restart annotation, without the `~TIME` suffix that is added for another restart with the same value. */
 export function baseRestartMark({ restartMark }: Pick<Pod, 'restartMark'>): string | undefined {
   return restartMark?.split('~', 1)[0];
-}
-
-/** Whether the workload would lack the newest version if it didn't reread its mounted file. */
-export function reliesOnRereading(consumer: ObservedConsumer, newest: NewestValue): boolean {
-  const { workload } = consumer;
-  if (!mayRereadFile(workload) || !newest.isReadBy(consumer.reader)) return false;
-  const isUnchanged = newest.partial !== undefined && newest.partial.affectedUses(consumer) === undefined;
-  const once = { ...consumer, workload: { ...workload, reading: 'at-start' as const } };
-  return hasVersion(once, (isUnchanged && newest.partial?.base) || newest) !== 'yes';
 }
 
 /** Whether only a person can restart the workload, as with Dragonfly. */
@@ -86,11 +78,18 @@ function hasVersion(consumer: ObservedConsumer, newest: NewestValue): Certainty 
 /** A later ExternalSecret can only have synced this value, but its Secret may have existed before, with another. */
 function isCoveredByVerification(consumer: ObservedConsumer, newest: NewestValue): boolean {
   const { workload, reader, pods = [] } = consumer;
+  if (predatesUnreadFile(consumer, newest)) return false;
   if (wasVerified(reader, newest)) return true;
   if (!isMarkedVerified(reader, newest) || !hasRead(reader, newest) || 'code' in pods) return false;
   const reads = selectReferences(consumer, newest);
   const times = [Date.parse(workload.appliedAt ?? ''), ...pods.map((pod) => lastReadAt(pod, reads))];
   return !times.some((at) => at !== undefined && at < (reader.syncsSince ?? 0));
+}
+
+function predatesUnreadFile(consumer: ObservedConsumer, newest: NewestValue): boolean {
+  const { pods = [] } = consumer;
+  if (newest.isInUnreadFile?.(consumer) !== true || 'code' in pods) return false;
+  return pods.some((pod) => podHasVersion(pod, consumer, newest) === 'no');
 }
 
 /** After a stale read, a restart shows nothing. A HelmRelease is the exception, because only changed values upgrade it. */
@@ -156,7 +155,7 @@ function selectReferences({ workload, reader }: Consumer, { isOtherLogin }: Newe
     : undefined;
   return (reference) =>
     reference.secret === reader.targetSecret &&
-    (reference.readAt !== 'always' || isOtherLogin === true || ignoresFileUpdates(workload)) &&
+    (reference.readAt !== 'always' || isOtherLogin === true || mayIgnoreFileUpdates(workload)) &&
     readsAnyKey(reference, keys);
 }
 

@@ -12,6 +12,12 @@ const workloadDoubts = {
   'no-restart-seen': {
     it: 'may still be using the old value, because Chatelaine can’t tell whether it started before or after its Secret changed',
   },
+  'may-not-reread': {
+    it: 'may still be using the old value, because it isn’t known to reread its mounted file, and hasn’t restarted since the change',
+  },
+  'vault-not-restarted': {
+    it: 'runs a Vault server, which a restart could seal, and isn’t known to reread its mounted file. Reload or restart it yourself',
+  },
 };
 
 const SharedBudget = z.strictObject({ preventedBy: z.enum(['reloader', 'server']).optional() });
@@ -29,7 +35,7 @@ export const workloadReasons = {
     it: 'has a Reloader annotation, so Reloader starts an extra Job as soon as the Secret changes',
   },
   'reads-at-pod-start': { verb: 'reads the value when a pod starts' },
-  /** `isAssumed` is set if nobody knows whether the app rereads the file. */
+  /** Only stored journals have `isAssumed`. */
   'file-updates': withParameters({ isAssumed: z.literal(true).optional() }, ({ isAssumed }) => ({
     verb: isAssumed
       ? 'isn’t restarted, on the assumption that it rereads its mounted file'
@@ -83,13 +89,6 @@ export const workloadReasons = {
 /** Whether the reason means that the workload may have either value. */
 export function isWorkloadDoubt(reason: { readonly code: string } | undefined): boolean {
   return reason !== undefined && (reason.code in workloadDoubts || reason.code === 'pods-unreadable');
-}
-
-/** Whether a workload is left running only on the assumption that it rereads its mounted file. */
-export function isAssumedToReread(
-  reason: { readonly code: string; readonly isAssumed?: true | undefined } | undefined,
-): boolean {
-  return reason?.code === 'file-updates' && reason.isAssumed === true;
 }
 
 /** Whether the reason means that the bot can't replace the workload's running pods. */

@@ -1,7 +1,7 @@
 /** Stores a user's answer to whether a workload rereads the file in which it mounts the path's values. */
 
 import { type Focus, locate, qualifiedNamespace } from '../../core/names/locate.ts';
-import type { MountQuestion } from '../../core/plan.ts';
+import type { ObjectName } from '../../core/names/names.ts';
 import type { MetadataPatch } from '../../core/ports/vault.ts';
 import { boundedListPatch } from './bounded-lists.ts';
 import { readEntries, readList, type StoredEntries, splitEntry } from './lists.ts';
@@ -9,7 +9,7 @@ import { readEntries, readList, type StoredEntries, splitEntry } from './lists.t
 /** Has one `KIND/NAMESPACE/NAME=yes` or `=no` item for each answer. Earlier releases ignore it. */
 const list = { key: 'chatelaine-rereads', maxParts: 8 };
 
-type Mounter = MountQuestion['workload'];
+type Mounter = ObjectName & { readonly kind: string };
 
 function nameOf(view: Focus, workload: Mounter): string {
   return `${workload.kind}/${qualifiedNamespace(locate(view, workload))}/${workload.name}`;

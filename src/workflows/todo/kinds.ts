@@ -1,6 +1,5 @@
 /** The kinds of item on the to-do list, most urgent first. A new kind is one row here. */
 
-import { describeUnrestarted } from '../../changes/delivery/cards/assumptions.ts';
 import { formatWorkload } from '../../changes/delivery/state.ts';
 import { describeLastCopy } from '../../changes/lost/wording.ts';
 import { reasonsOf } from '../../changes/verdict/inventory-cards.ts';
@@ -9,7 +8,7 @@ import { sentence, type Text } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
 import { describeExpiryDate } from '../../core/expiry-date.ts';
 import { untilSeenToWork } from '../../core/products/replacement.ts';
-import { listKeys, plural } from '../../core/text.ts';
+import { listKeys, nameOrCount, plural } from '../../core/text.ts';
 import { describeMissingStore, missingStoreAdvice } from '../../engine/permissions/visible-secrets.ts';
 import type { KeyWork } from '../../keys/state/open-work.ts';
 import {
@@ -209,6 +208,14 @@ function describeRevocation(
       ...describeUnrestarted(toRestart),
     ].join(' ');
   return `Revoke ${old} ${where}.${next === 'revoke' ? ' Its replacement is verified.' : ''}`;
+}
+
+/** Returns a warning about workloads that mount a value, unless there are none. */
+function describeUnrestarted(workloads: readonly string[]): readonly string[] {
+  if (workloads.length === 0) return [];
+  return [
+    `Chatelaine can’t restart ${nameOrCount(workloads, 'workload')}, which may seem to work while still using the old value. Restart ${plural(workloads.length, 'it', 'them')} yourself before you revoke that value.`,
+  ];
 }
 
 function findLeakedPassword({ role, leakedAt: date }: Subject): readonly WorkFinding[] {

@@ -31,7 +31,6 @@ import { isMountOnly, isNeutralDoubt } from '../other-holders.ts';
 import { hasFailure, isUnfinished, settleMsOf, type TargetedDelivery } from '../state.ts';
 import { visibilityFor, visibleState } from '../visible-state.ts';
 import { adviceLines, canSync, syncAction } from './advice.ts';
-import { assumptionLines } from './assumptions.ts';
 import { clusterLines } from './clusters.ts';
 import { leakLines, withKeptVersionActions } from './kept-versions.ts';
 import { describeLockOut } from './lock-out.ts';
@@ -127,7 +126,6 @@ export function deliveryCard<State extends TargetedDelivery>(
     ...withKeptVersionActions(state, conclusion.actions),
     lines: [
       ...(conclusion.lines ?? []),
-      ...assumptionLines(state),
       ...leakLines(state),
       ...unrecordedLoginLines(state),
       ...excusedRestartLines(state.consumers),
@@ -217,8 +215,7 @@ function concludeSuccess(state: TargetedDelivery, inventory: Inventory, wording:
       isMountOnly(each) ||
       each.reason?.code === 'run-by-reloader',
   );
-  const isExplained = wording.omitsUpToDateWorkloads ?? assumptionLines(state).length > 0;
-  const unconfirmed = isExplained ? [] : unconfirmedLines(inventory);
+  const unconfirmed = wording.omitsUpToDateWorkloads ? [] : unconfirmedLines(inventory);
   const logins = (wording.isNewValue ? describeLogins : describeRetestedLogins)(state.loginChecks);
   const copies = noted.filter(isNeutralDoubt);
   return {

@@ -64,7 +64,7 @@ export async function previewDelivery(
   recipients: Recipients,
   rules: DeliveryRules,
 ): Promise<DeliveryState> {
-  const { mode, isOtherLogin, isPassword, locksOutOldPods, isAccepted, maySync = () => true } = rules;
+  const { mode, isPassword, locksOutOldPods, isAccepted, maySync = () => true } = rules;
   const { permissions, actor } = context;
   const { databases, updateBlockerOf, doubtAbout, unloaded = [] } = recipients;
   const readers = readersToSync(recipients, rules);
@@ -86,11 +86,7 @@ export async function previewDelivery(
     ...others,
     ...(databases?.unchecked ?? []),
     ...unloaded.map(unloadedHolder),
-    // These deliveries don't trust an app to reload a file.
-    ...unverifiable.map(
-      (each): OtherHolder =>
-        isMountOnly(each) && (mode === 'all' || isOtherLogin) ? { ...each, state: 'unverifiable' } : each,
-    ),
+    ...unverifiable.map((each) => withRereadsAnswer(each, rules)),
   ]);
   const databaseUsers = databases === undefined ? [] : planDatabaseUsers(databases, mode === 'all');
   const planned = planConsumers(consumers, {
@@ -111,6 +107,11 @@ export async function previewDelivery(
     ...(locksOutOldPods && { locksOutOldPods }),
     ...timeLimitsOf(context, isAccepted),
   };
+}
+
+function withRereadsAnswer(holder: OtherHolder, { rereads, mode, isOtherLogin }: DeliveryRules): OtherHolder {
+  const trustsFiles = rereads === true && mode !== 'all' && !isOtherLogin;
+  return trustsFiles && isMountOnly(holder) ? { ...holder, state: 'unaffected' } : holder;
 }
 
 function readersToSync(

@@ -49,12 +49,7 @@ import {
 import { findUnchangedBaseline } from '../../holders/pending-passwords.ts';
 import { unsupportedPathHolder } from '../../holders/unsupported-holders.ts';
 import { predictVersionEffects } from '../../holders/version-effects.ts';
-import {
-  baseRestartMark,
-  isBehind,
-  isRestartedByHand,
-  reliesOnRereading,
-} from '../../holders/workload-values.ts';
+import { baseRestartMark, isBehind, isRestartedByHand } from '../../holders/workload-values.ts';
 import { planLeakedVersions, planRequestedDeletion } from '../../leaks/finish.ts';
 import { withClientsHeld } from '../../login-checks/clients.ts';
 import { planRepeatedLoginChecks } from '../../login-checks/plan.ts';
@@ -128,15 +123,6 @@ export async function planSync(
   const current = new Set(secret.readers.filter(isCurrentElsewhere));
   const consumers = all.filter((each) => !current.has(each.reader) && needsRestart(each));
   const login = activeUser && unverifiedSwitch(activeUser);
-  // These aren't restarted, but the result names them.
-  const assumed = all.filter(
-    (each) =>
-      mode === 'needed' &&
-      !current.has(each.reader) &&
-      !needsRestart(each) &&
-      !keepsPreviousValue(each.workload, { isOtherLogin: login !== undefined }) &&
-      [...versions, ...passwords].some((value) => reliesOnRereading(each, value)),
-  );
   const databases = await planDatabases(context, secret, {
     versions,
     paths,
@@ -156,7 +142,7 @@ export async function planSync(
     context,
     {
       readers: secret.readers,
-      consumers: [...consumers, ...assumed],
+      consumers,
       others: [
         ...others,
         ...missingKeyHolders(unreached.flatMap(({ missing }) => missing)),

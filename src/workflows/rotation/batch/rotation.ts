@@ -14,7 +14,7 @@ import { extendedMarkPatch } from '../../../keys/metadata/leaked-versions.ts';
 import { updateHistory } from '../../../keys/metadata/update.ts';
 import { keyStateOf, setupOf } from '../../../keys/state/read.ts';
 import { byUrgency } from '../../todo/order.ts';
-import { assumptionReason, type BatchReason } from '../kinds/batch-reasons.ts';
+import type { BatchReason } from '../kinds/batch-reasons.ts';
 import { type BatchResult, requesterVisibility, withReasons } from '../kinds/definition.ts';
 import {
   kvStateOf,
@@ -40,9 +40,8 @@ export async function runRotation(
     addHolders(context, findHoldersOfLeakedRole(planning, context.state));
   const result = await rotation.kind.finishInBatch(context, isLeak, planning);
   if (result === 'repeat') return result;
-  const assumption = assumptionReason(context.state, requesterVisibility(context));
   const todo = isLeak && result.state === 'unverified' ? await findOpenItem(context, rotation) : undefined;
-  return { ...withReasons(result, assumption, unusedSecretReason(context), unmarked), ...(todo && { todo }) };
+  return { ...withReasons(result, unusedSecretReason(context), unmarked), ...(todo && { todo }) };
 }
 
 /** Finds the most urgent to-do item that a rotation after a leak has left. It only orders the result, so it may fail. */

@@ -1,7 +1,6 @@
 /** The reasons that explain how an item of a batch ended, and their wording. */
 
 import { z } from 'zod';
-import { assumptionLines } from '../../../changes/delivery/cards/assumptions.ts';
 import { describeUnproven } from '../../../changes/delivery/cards/kept-versions.ts';
 import { fixAtServer } from '../../../changes/delivery/cards/login-advice.ts';
 import { findProblem } from '../../../changes/delivery/cards/problems.ts';
@@ -39,6 +38,7 @@ const batchReasons = {
   logins: explained,
   'secrets-unused': explained,
   'own-values': explained,
+  /** Only stored journals have it. */
   'rereading-assumed': explained,
   refused: explained,
   'versions-kept': explained,
@@ -120,11 +120,6 @@ export function ownValuesReason(delivery: TargetedDelivery, canSee: Visibility):
     ({ reason }) => reason?.code === 'own-value',
   );
   return own.length === 0 ? undefined : { code: 'own-values', text: reasonsOf(own).join(' ') };
-}
-
-export function assumptionReason(delivery: TargetedDelivery, canSee: Visibility): BatchReason | undefined {
-  const [line] = assumptionLines(visibleState(delivery, canSee));
-  return line && { code: 'rereading-assumed', text: markCode(line) };
 }
 
 export function describeCredentials(state: CredentialState): string {

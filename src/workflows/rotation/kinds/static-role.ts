@@ -15,6 +15,7 @@ import { stepsOfDelivery } from '../../../changes/delivery/plan-steps.ts';
 import { otherHoldersOf, touchedByWrite } from '../../../changes/delivery/reach.ts';
 import { deliveryFields } from '../../../changes/delivery/state.ts';
 import { assertStillIdle, findUserPairOfIdleRole } from '../../../changes/holders/active-user.ts';
+import { checkRereadsPermission, withAnswer } from '../../../changes/reading/reading.ts';
 import { recordChangingRole } from '../../../changes/write/record-user-pair.ts';
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { poll } from '../../../core/async/poll.ts';
@@ -80,10 +81,12 @@ async function planStaticRoleRotation(
   const activity = `rotating ${target}`;
   // No app uses the idle role of a user pair, so its new password changes no Secret.
   const recipients = recipientsOfCredentials(context, idleUser === undefined ? readers : [], role);
+  checkRereadsPermission(context, request, scope, recipients.consumers);
+  const consumers = recipients.consumers.map((each) => withAnswer(each, request.rereads));
   const delivery = await planChange(context, {
     target,
     source: { type: 'static-role', roleReaders: readers },
-    recipients,
+    recipients: { ...recipients, consumers },
     request: { ...choicesOf(request), isPassword: true, locksOutOldPods: true, activity },
   });
   permissions.require(actor, 'rotate', { ...scope, holders: otherHoldersOf(delivery) });

@@ -38,12 +38,3 @@ test.for(['prom/prometheus:v3', 'quay.io/prometheus/alertmanager:v0.28.1'])(
   '%s isn’t assumed to reread, because the file may be its configuration',
   (image) => expect(readingOf({ image, volumeMounts }).reading).toBeUndefined(),
 );
-
-test.each([
-  [['prom/prometheus:v3'], true],
-  [['quay.io/prometheus/alertmanager:v0.28.1'], true],
-  [['prom/prometheus:v3', 'logs:1'], undefined],
-  [['ghcr.io/gethomepage/homepage:v1'], undefined],
-])('an unsaved answer about a file that %j mount counts: %s', (images, expected) => {
-  expect(readingOf(...images.map((image) => ({ image, volumeMounts }))).mostlyRereads).toBe(expected);
-});

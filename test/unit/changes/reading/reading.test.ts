@@ -2,7 +2,6 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Card } from '../../../../src/core/cards/card.ts';
 import { KeyName, VaultPath } from '../../../../src/core/names/names.ts';
 import { SecretValue } from '../../../../src/core/secret-value.ts';
-import { dataRecord } from '../../../../src/workflows/lost-data/record.ts';
 import { scheduledBatchState } from '../../../../src/workflows/rotation/schedule/schedule.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { openWithLogins } from '../../../support/fake-logins.ts';
@@ -10,7 +9,6 @@ import { FakeWorker } from '../../../support/fake-worker.ts';
 import { admin, grant, type Harness, mediaPerson, openHarness, shell } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 import { wordsOf } from '../../../support/read-card.ts';
-import { failListsOf } from '../../../support/records.ts';
 
 const path = 'media/jellyfin';
 const rotate = `secret rotate ${path} api-key`;
@@ -23,8 +21,6 @@ function withMount(more = {}, harness = openHarness()): Harness {
   return harness;
 }
 
-const press = (harness: Harness, { actions = [] }: Card, label: string) =>
-  inSlack(harness, actions.find((each) => each.label === label)!.command.line);
 const versionOf = ({ vault }: Harness) => vault.store.read(path)?.version;
 const answersIn = async ({ vault }: Harness) => (await vault.metadata(path)).custom['chatelaine-rereads'];
 
@@ -85,7 +81,7 @@ describe('a server that mounts its password', () => {
 
   test.for([
     ['redis', ['media/store', path]],
-    ['postgresql', [path]],
+    ['postgresql', [path, 'media/store']],
   ])('is recognised by a check of the type %s, or not', async ([type, restarted]) => {
     const { harness, logins } = openWithLogins('replaces');
     withMount({}, harness).cluster.serversByHost = { 'store.media.svc': 'store' };
@@ -96,7 +92,7 @@ describe('a server that mounts its password', () => {
 
   test('isn’t taken for one if an operator owns it', async () => {
     const harness = withMount({ ...server, controller: 'Redis store' });
-    expect((await inSlack(harness, rotate)).title).toContain('reread its mounted file?');
+    expect(wordsOf(await harness.ask(`${rotate} --dry-run`))).not.toContain('because it is the server');
   });
 
   test('isn’t taken for one if a database operator sets the password', async () => {
@@ -104,7 +100,7 @@ describe('a server that mounts its password', () => {
     const reader = { namespace: 'media', name: 'jellyfin' };
     const database = { kind: 'Cluster', operator: 'CloudNativePG', server: 'PostgreSQL', user: 'web' };
     harness.cluster.databases.push({ ...reader, ...database, reader, password: ['api-key'], username: [] });
-    expect((await inSlack(harness, rotate)).title).toContain('reread its mounted file?');
+    expect(wordsOf(await harness.ask(`${rotate} --dry-run`))).not.toContain('because it is the server');
   });
 
   test('keeps its clients running if its restart fails', async () => {
@@ -113,18 +109,6 @@ describe('a server that mounts its password', () => {
     expect((await harness.ask(rotate)).state).not.toBe('success');
     expect(harness.cluster.restarted).toEqual(['media/store']);
   });
-});
-
-test('an answer about a mounted file doesn’t confirm a later warning about lost data', async () => {
-  const harness = withMount();
-  const { actions } = await inSlack(harness, `${rotate} --confirm --plan ask`);
-  failListsOf(harness.leases, dataRecord);
-  const question = await inSlack(
-    harness,
-    actions.find(({ command }) => 'rereads' in command.args).command.line,
-  );
-  expect(question.title).toContain('the only copy');
-  expect((await press(harness, question, 'Run anyway')).state).toBe('success');
 });
 
 describe.for(['paused', 'denied'])('a server whose restart is %s', (obstacle) => {
@@ -157,99 +141,153 @@ describe.for(['paused', 'denied'])('a server whose restart is %s', (obstacle) =>
 });
 
 describe('any other app that mounts the value', () => {
-  test.for([
-    ['Restart after every change', 'no', [path, 'media/store']],
-    ['Rely on the mounted file', 'yes', [path]],
-  ] as const)('is asked about once: %s', async ([label, answer, restarted]) => {
-    const harness = withMount();
-    const question = await inSlack(harness, rotate);
-    expect(question.title).toBe('Does Deployment media/store reread its mounted file?');
-    expect(versionOf(harness)).toBe(7);
-    expect((await press(harness, question, label)).state).toBe('success');
-    expect(await answersIn(harness)).toBe(`Deployment/media/store=${answer}`);
-    const again = await inSlack(harness, rotate);
-    expect(again.state).toBe('success');
-    expect(wordsOf(again)).not.toContain('assumed');
-    expect(harness.cluster.restarted).toEqual([...restarted, ...restarted]);
-  });
+  const isRestarted = ({ cluster }: Harness) => cluster.restarted.includes('media/store');
 
   test.for([
-    `secret set ${path} api-key`,
-    `secret undo ${path}`,
-    'secret rotate media/*',
-    `secret policy ${path} --every 30d --auto`,
-    'secret policy media/* --every 30d --auto',
-  ])('is also asked about by %s', async (line) => {
-    const harness = withMount({}, openHarness({ page: true, worker: new FakeWorker() }));
-    const next = await press(harness, await inSlack(harness, line), 'Restart after every change');
-    expect(await answersIn(harness)).toBe('Deployment/media/store=no');
-    expect(wordsOf(next)).not.toContain('mounts the value');
-    expect(next.state).not.toBe('failure');
-  });
-
-  test('an answer doesn’t cover a workload that appeared after the question', async () => {
-    const harness = withMount();
-    const question = await inSlack(harness, rotate);
-    harness.cluster.run(workload('media/late', { uses: ['volume'] }), 'jellyfin');
-    expect((await press(harness, question, 'Rely on the mounted file')).title).toContain(
-      'The plan has changed',
-    );
-    expect(await answersIn(harness)).toBeUndefined();
-  });
-
-  test('only someone who may set the policy can answer, and others can go on', async () => {
-    const harness = withMount();
-    const { actions } = await inSlack(harness, rotate, mediaPerson);
-    expect(actions?.map(({ label }) => label)).toEqual(['Continue without a restart']);
-    expect((await inSlack(harness, `${rotate} --rereads`, mediaPerson)).state).toBe('failure');
-    expect(await answersIn(harness)).toBeUndefined();
-  });
-
-  test('neither a freeze nor a dry run lets an answer be saved', async () => {
-    const harness = withMount();
-    expect(wordsOf(await harness.ask(`${rotate} --rereads --dry-run`))).toContain('dry run can’t save');
-    await harness.ask(`secret freeze ${path} --reason audit`);
-    await harness.ask('secret rotate media/* --rereads');
-    expect(await answersIn(harness)).toBeUndefined();
-  });
-
-  test.for([
-    ['Reloader manages it', { restartedBy: { who: 'reloader' } }, ''],
-    ['it is known to reread', { reading: 'continuously' }, ''],
-    ['the command has --restart', {}, '--restart'],
-  ] as const)('isn’t asked about if %s', async ([, more, flag]) => {
-    const card = await inSlack(withMount(more), `${rotate} ${flag}`);
-    expect(card.state).toBe('success');
-    expect(wordsOf(card)).not.toContain('assumed');
-  });
-
-  test.for([
+    ['Slack', (harness) => inSlack(harness, rotate)],
     ['a script', (harness) => harness.ask(rotate, shell)],
     ['the schedule', runSchedule],
     [
       'a sync',
       (harness) => harness.ask(`${rotate} --no-restart`).then(() => harness.ask(`secret sync ${path}`)),
     ],
-  ])('without an answer, %s succeeds, and says what it assumed', async ([, run]) => {
+  ])('is restarted by %s, without a question', async ([, run]) => {
     const harness = withMount();
-    const { state, lines } = await run(harness);
-    expect(state).toBe('success');
-    expect(wordsOf({ title: '', lines })).toMatch(
-      /assumed that Deployment media\/store.*sync media\/jellyfin --restart/,
-    );
+    expect((await run(harness)).state).toBe('success');
+    expect(isRestarted(harness)).toBe(true);
+  });
+
+  test('is up to date after that restart', async () => {
+    const harness = withMount();
+    await harness.ask(rotate);
+    expect((await harness.ask(`secret status ${path}`)).state).toBe('success');
+  });
+
+  test.for([
+    ['runs Vault', () => withMount({ isVaultServer: true })],
+    ['is paused', () => withMount({ restartedBy: { who: 'no', reason: { code: 'paused' } } })],
+    [
+      'the cluster won’t let the bot restart',
+      () => {
+        const harness = withMount();
+        harness.cluster.tryRestart = async ({ name }) =>
+          name === 'store' ? { error: 'no', advice: 'Ask.' } : undefined;
+        return harness;
+      },
+    ],
+  ] as const)('is left running and unverified if it %s', async ([, open]) => {
+    const harness = open();
+    const first = await inSlack(harness, rotate);
+    const confirmation = first.actions?.find(({ command }) => 'plan' in command.args);
+    const card = confirmation ? await inSlack(harness, confirmation.command.line) : first;
+    expect(versionOf(harness)).toBe(8);
+    expect(card.state).toBe('warning');
+    expect((await harness.ask(`secret sync ${path} --dry-run`)).state).not.toBe('failure');
     expect(harness.cluster.restarted).toEqual([path]);
   });
 
-  test('the policy changes an answer, which a rotation’s flag doesn’t', async () => {
+  test('isn’t restarted by a sync if it runs Vault', async () => {
+    const harness = withMount({ isVaultServer: true });
+    harness.vault.put(path, { 'api-key': 'another' }, {}, 8);
+    await harness.ask(`secret sync ${path}`);
+    expect(isRestarted(harness)).toBe(false);
+  });
+
+  test.for([
+    ['', 'warning'],
+    ['--rereads', 'success'],
+  ])('in a pod that the bot can’t restart, ends `rotate %s` with %s', async ([flag, state]) => {
+    const harness = withMount();
+    const pod = { kind: 'Pod', namespace: 'media', name: 'bare', reason: { code: 'unwatched-mount' } };
+    harness.cluster.otherHolders = async () => [pod];
+    expect((await harness.ask(`${rotate} ${flag}`)).state).toBe(state);
+  });
+
+  test('isn’t restarted with --rereads, which answers for one run', async () => {
+    const harness = withMount();
+    expect((await harness.ask(`${rotate} --rereads`)).state).toBe('success');
+    expect(isRestarted(harness)).toBe(false);
+    expect(await answersIn(harness)).toBeUndefined();
+    await harness.ask(rotate);
+    expect(isRestarted(harness)).toBe(true);
+  });
+
+  test('isn’t called up to date while its pods are older than a verified value', async () => {
+    const harness = withMount();
+    await harness.ask(`${rotate} --rereads`);
+    const card = await harness.ask(`secret status ${path}`);
+    expect(card.state).toBe('info');
+    expect(wordsOf(card)).toContain('isn’t known to reread');
+    await harness.ask(`secret sync ${path}`);
+    expect(isRestarted(harness)).toBe(true);
+    expect((await harness.ask(`secret status ${path}`)).state).toBe('success');
+  });
+
+  test('stays up to date if only a key that it doesn’t mount has changed', async () => {
+    const harness = withMount({ references: [{ use: 'volume', keys: ['other'] }] });
+    await harness.ask(rotate);
+    expect((await harness.ask(`secret status ${path}`)).state).toBe('success');
+    expect(isRestarted(harness)).toBe(false);
+  });
+
+  test.for([rotate, `secret set ${path} api-key`, `secret undo ${path}`])(
+    'needs the policy permission for `%s --rereads`',
+    async (line) => {
+      const grants = [grant(3, mediaPerson.id, ['read', 'rotate', 'set'], ['*'], ['**'])];
+      const harness = withMount({}, openHarness({ grants, page: true, worker: new FakeWorker() }));
+      const card = await inSlack(harness, `${line} --rereads`, mediaPerson);
+      expect(card.state).toBe('failure');
+      expect(wordsOf(card)).toContain('permission');
+      expect(versionOf(harness)).toBe(7);
+    },
+  );
+
+  test('needs that permission in the app’s own namespace', async () => {
+    const grants = [
+      grant(3, mediaPerson.id, ['read', 'rotate'], ['*'], ['**']),
+      grant(4, mediaPerson.id, ['policy'], ['media'], ['**']),
+    ];
+    const harness = withMount({}, openHarness({ grants }));
+    harness.cluster.add(externalSecret('home/wiki', [`${path}#api-key`]));
+    harness.cluster.run(workload('home/wiki', { uses: ['volume'] }));
+    expect((await inSlack(harness, `${rotate} --rereads`, mediaPerson)).state).toBe('failure');
+  });
+
+  test('follows a saved answer, unless a flag overrides it', async () => {
     const harness = withMount();
     await harness.ask(`secret policy ${path} --rereads`);
-    expect(wordsOf(await harness.ask(`${rotate} --no-rereads`))).toContain('--no-rereads has no effect');
-    await harness.ask(`secret policy ${path} --workload deployment/store --no-rereads`);
-    expect(await answersIn(harness)).toContain('Deployment/media/store=no');
-    await harness.ask(`${rotate} --no-restart`);
-    await harness.ask(`secret sync ${path}`);
-    expect(harness.cluster.restarted).toContain('media/store');
+    expect((await runSchedule(harness)).state).toBe('success');
+    expect(isRestarted(harness)).toBe(false);
+    await harness.ask(`${rotate} --no-rereads`);
+    expect(isRestarted(harness)).toBe(true);
+    expect(await answersIn(harness)).toContain('Deployment/media/store=yes');
   });
+
+  describe.for([`${path} --every 30d --auto`, 'media/* --every 30d --auto --confirm'])(
+    'policy %s',
+    (words) => {
+      test('saves --rereads too', async () => {
+        const harness = withMount();
+        expect(wordsOf(await inSlack(harness, `secret policy ${words} --rereads`))).toContain(
+          'Recorded that',
+        );
+        expect(await answersIn(harness)).toContain('Deployment/media/store=yes');
+      });
+
+      test('keeps an answer that asks for a restart', async () => {
+        const harness = withMount();
+        await harness.ask(`secret policy ${path} --no-rereads`);
+        await inSlack(harness, `secret policy ${words} --rereads`);
+        expect(await answersIn(harness)).toContain('Deployment/media/store=no');
+      });
+
+      test('saves nothing in a dry run', async () => {
+        const harness = withMount();
+        await inSlack(harness, `secret policy ${words} --rereads --dry-run`);
+        expect(await answersIn(harness)).toBeUndefined();
+      });
+    },
+  );
 
   test.for([
     ['a key', 'api-key --rereads', {}, 'yes'],
@@ -284,16 +322,10 @@ describe('a program that is known to reread', () => {
     },
   );
 
-  test('doesn’t stop the rotation of someone who can’t answer', async () => {
-    const card = await withMount(known).ask(`${rotate} --no-rereads`, mediaPerson);
-    expect(wordsOf(card)).toContain('--no-rereads has no effect');
-  });
-
-  test('isn’t covered by the button of a question about another app', async () => {
-    const harness = withMount();
-    harness.cluster.run(workload('media/home', { uses: ['volume'], ...known }), 'jellyfin');
-    await press(harness, await inSlack(harness, rotate), 'Restart after every change');
-    expect(await answersIn(harness)).toBe('Deployment/media/store=no');
+  test('is left running otherwise', async () => {
+    const harness = withMount(known);
+    expect((await harness.ask(rotate)).state).toBe('success');
+    expect(harness.cluster.restarted).toEqual([path]);
   });
 });
 
@@ -325,28 +357,16 @@ describe('a workload that mounts a leaked value', () => {
   });
 });
 
-describe('a program that rereads most files, without the policy permission', () => {
-  const mostly = { mostlyRereads: true };
+describe('an answer for one run', () => {
   const grants = [
     grant(3, mediaPerson.id, ['read', 'rotate', 'set'], ['*'], ['**']),
     grant(4, mediaPerson.id, ['policy'], ['home'], ['**']),
   ];
-  const open = () => withMount(mostly, openHarness({ grants, page: true, worker: new FakeWorker() }));
+  const open = () =>
+    withMount({ reading: 'continuously' }, openHarness({ grants, page: true, worker: new FakeWorker() }));
   const ask = (harness: Harness, line: string) => inSlack(harness, line, mediaPerson);
   const confirm = (harness: Harness, { actions }: Card) =>
     ask(harness, actions.find(({ confirms }) => confirms).command.line);
-
-  test.for([
-    ['--rereads', false],
-    ['--no-rereads', true],
-  ])('obeys %s once, and says so', async ([flag, isRestarted]) => {
-    const harness = open();
-    const card = await ask(harness, `${rotate} ${flag}`);
-    expect(card.state).toBe('success');
-    expect(wordsOf(card)).toContain('wasn’t saved');
-    expect(harness.cluster.restarted.includes('media/store')).toBe(isRestarted);
-    expect((await answersIn(harness)) ?? '').not.toContain('media/store');
-  });
 
   test.for(['secret rotate media/j*', `secret undo ${path}`])(
     'the button of `%s` keeps the answer',
@@ -369,45 +389,12 @@ describe('a program that rereads most files, without the policy permission', () 
     await expect.poll(() => harness.cluster.restarted).toContain('media/store');
   });
 
-  test.for(['--rereads', '--no-rereads'])('with %s, another question is asked only once', async (flag) => {
-    const harness = open();
-    harness.cluster.run(workload('media/vault', { isVaultServer: true }), 'jellyfin');
-    await confirm(harness, await ask(harness, `${rotate} ${flag}`));
-    expect(versionOf(harness)).toBe(8);
-  });
-
-  test('is restarted during a leak, whatever the answer', async () => {
+  test('doesn’t count during a leak', async () => {
     const harness = open();
     await harness.ask(`secret policy ${path} api-key --location external`);
     await harness.ask(`secret leaked ${path} --confirm`);
     await harness.ask(`secret policy ${path} api-key --location vault-only`);
-    // The answer is about the other secret of the batch.
-    harness.vault.put('media/jobs', { token: 'x' }, { 'chatelaine-locations': 'token=vault-only' }, 1);
-    harness.cluster.add(externalSecret('media/jobs', ['media/jobs#token']));
-    harness.cluster.run(workload('media/jobs', { uses: ['volume'], ...mostly }));
-    expect(wordsOf(await ask(harness, 'secret rotate media/j* --rereads --confirm'))).toContain(
-      'wasn’t saved',
-    );
-    expect(harness.cluster.restarted).toContain('media/store');
-  });
-
-  test('doesn’t lift the refusal for another app', async () => {
-    const harness = open();
-    harness.cluster.run(workload('media/other', { uses: ['volume'] }), 'jellyfin');
-    expect((await ask(harness, `${rotate} --rereads`)).state).toBe('failure');
-  });
-
-  test('doesn’t keep `policy` from saving the answer for another app', async () => {
-    const harness = open();
-    harness.cluster.add(externalSecret('home/wiki', [`${path}#api-key`]));
-    harness.cluster.run(workload('home/wiki', { uses: ['volume'] }));
-    await ask(harness, 'secret policy home/wiki --rereads');
-    expect(await answersIn(harness)).toContain('Deployment/home/wiki=yes');
-  });
-
-  test('someone with that permission still saves the answer', async () => {
-    const harness = open();
     await harness.ask(`${rotate} --rereads`);
-    expect(await answersIn(harness)).toBe('Deployment/media/store=yes');
+    expect(harness.cluster.restarted).toContain('media/store');
   });
 });

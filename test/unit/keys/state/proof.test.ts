@@ -233,8 +233,18 @@ describe('a vendor’s token without a check', () => {
   test('is only revoked after a restart of a paused app that mounts it', async () => {
     const paused = { uses: ['volume'], restartedBy: { who: 'no', reason: { code: 'paused' } } };
     const { harness, set } = open({ token: 'external' }, paused);
-    for (const card of [await set('token'), await harness.ask('secret todo')])
-      expect(wordsOf(card)).toContain('Restart it yourself before you revoke');
+    expect((await set('token')).state).toBe('warning');
+    expect(wordsOf(await harness.ask('secret todo'))).toContain('Don’t revoke');
+  });
+
+  test('warns of a paused app that is trusted to reread it', async () => {
+    const restartedBy = { who: 'no', reason: { code: 'paused' } };
+    const { harness, set } = open(
+      { token: 'external' },
+      { uses: ['volume'], reading: 'continuously', restartedBy },
+    );
+    await set('token');
+    expect(wordsOf(await harness.ask('secret todo'))).toContain('Restart it yourself before you revoke');
   });
 
   test('is kept after someone else’s write too', async () => {

@@ -34,8 +34,14 @@ describe('a rotation', () => {
     ['a variable with the rotated key', [{ references: [{ use: 'env', keys: ['token'] }] }], true],
     ['a variable with another key', [{ references: [{ use: 'env', keys: ['user'] }] }], false],
     [
-      'a variable with another key and a file with the rotated key',
-      [{ uses: ['env', 'volume'], references: [{ use: 'env', keys: ['user'] }, { use: 'volume' }] }],
+      'a variable with another key and a reread file with the rotated key',
+      [
+        {
+          reading: 'continuously',
+          uses: ['env', 'volume'],
+          references: [{ use: 'env', keys: ['user'] }, { use: 'volume' }],
+        },
+      ],
       false,
     ],
   ])('decides whether to restart an app that uses %s', async (_words, uses, isRestarted) => {

@@ -15,7 +15,11 @@ const reader = fc.record({
 
 const app = fc.record({
   readers: fc.uniqueArray(fc.nat(4), { minLength: 1, maxLength: 2 }),
-  use: fc.constantFrom('env', 'volume'),
+  use: fc.constantFrom(
+    { uses: ['env'] },
+    { uses: ['volume'] },
+    { uses: ['volume'], reading: 'continuously' },
+  ),
   who: fc.constantFrom('bot', 'bot', 'reloader'),
 });
 
@@ -63,7 +67,7 @@ async function open({ readers, apps, isFrozen, words: [command] }: Scenario): Pr
     const who = command.startsWith('sync') ? 'bot' : wanted;
     for (const at of used) {
       const name = `${readers[at]?.namespace ?? 'shop'}/app${index}`;
-      cluster.run(workload(name, { uses: [use], restartedBy: { who } }), readers[at] ? `r${at}` : 'a');
+      cluster.run(workload(name, { ...use, restartedBy: { who } }), readers[at] ? `r${at}` : 'a');
     }
   }
   if (isFrozen) await harness.ask('secret freeze shop/b --reason audit');

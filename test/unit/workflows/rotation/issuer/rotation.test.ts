@@ -280,7 +280,7 @@ describe('an open revocation', () => {
   test('doesn’t rely on a sync that trusted a mounted file', async () => {
     const { run, cluster } = open();
     cluster.add(externalSecret('media/files', [path]));
-    cluster.run(workload('media/files', { uses: ['volume'] }));
+    cluster.run(workload('media/files', { uses: ['volume'], reading: 'continuously' }));
     await run(`${rotate} --no-restart`);
     await run(`secret sync ${path}`);
     expect(cluster.restarted).toEqual([path]);

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { chartSchema } from './describe-chart.ts';
 import { commandsPage } from './describe-commands.ts';
 import { configurationPage, configurationSchema, exampleConfiguration } from './describe-configuration.ts';
-import { gatePage } from './describe-gate.ts';
+import { findingsPage, gatePage } from './describe-gate.ts';
 import { internalLimitsPage, limitsPage } from './describe-limits.ts';
 import { loginTypesPage } from './describe-login-types.ts';
 import { metricsPage } from './describe-metrics.ts';
@@ -27,6 +27,7 @@ export function documents(): Readonly<Record<string, string>> {
     'docs/reference/chatelaine.example.yaml': exampleConfiguration(),
     'docs/reference/chatelaine.schema.json': `${JSON.stringify(configurationSchema(), undefined, 2)}\n`,
     'manifests/chart/values.schema.json': `${JSON.stringify(chartSchema(), undefined, 2)}\n`,
+    'docs/findings.md': findingsPage(),
     'src/LIMITS.md': internalLimitsPage(),
     'src/workflows/gate/RULES.md': gatePage(),
     ...stampedManifests(),

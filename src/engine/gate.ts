@@ -35,6 +35,15 @@ export interface PlannedWrite {
   readonly version?: number | undefined;
   /** Set for a restore that hasn't begun, and whose plan found no leaked value. `changed` is absent if any key may change. */
   readonly cleanRestore?: { readonly version: number; readonly changed: readonly KeyName[] | undefined };
+  /**
+   * Set until the bot sends a write whose plan has checked Vault's limit on versions, and found that version `before`
+   * survives. `drops` is a needed version whose loss that plan has shown.
+   */
+  readonly limitCheck?: {
+    readonly before: number;
+    readonly restores: number | undefined;
+    readonly drops: number | undefined;
+  };
   /** Set if an `entered` key gets a random value for now. */
   readonly hasPlaceholder?: boolean;
   /** The keys that the requester has called encryption keys. */
@@ -97,7 +106,7 @@ export function effectsOf({ writes, syncs, restarts, more = [] }: GatedChange): 
   ];
 }
 
-/** The IDs of the findings that a person has confirmed, or that a script was warned of. */
+/** The IDs of the findings that the requester has answered, or was warned of. */
 export const ConfirmedFindings = z.array(z.string().max(12)).readonly();
 
 export type ConfirmedFindings = z.infer<typeof ConfirmedFindings>;

@@ -191,10 +191,6 @@ export function refusedAnswer(request: TypedRequest, error: ChatelaineError): Co
   return { card, facts: () => errorFacts(error) };
 }
 
-export function declinedAnswer({ command, rawArgs }: TypedRequest): CommandReply {
-  return { card: { state: 'info', title: command.notDone(String(rawArgs['target'])) } };
-}
-
 /** For the time before a change starts. */
 export function stoppedEarly(): ChatelaineError {
   return new ChatelaineError({

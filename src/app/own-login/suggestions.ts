@@ -14,7 +14,7 @@ import { isForOwnLogin } from './supported.ts';
 
 export function suggestionFormatter(
   commands: readonly Command[],
-  options: Pick<CliOptions, 'ownLogin' | 'cluster'>,
+  options: Pick<CliOptions, 'ownLogin' | 'cluster' | 'configFlag'>,
   isLeakWithoutBot = false,
 ): ShellFormatter {
   const format = createShellFormatter(commands);
@@ -22,6 +22,9 @@ export function suggestionFormatter(
     const withFlags = (flags: readonly string[]): string =>
       [format(line), ...[...flags, ...clusterFlags(options)].map(quoteForShell)].join(' ');
     const words = splitMarkup(line.slice(1));
+    // The command that answers a question must run as it stands.
+    if (options.configFlag !== undefined && words.includes('--plan'))
+      return withFlags(['--config', options.configFlag]);
     if (options.ownLogin === undefined)
       return withFlags(isLeakWithoutBot && replaces(words) ? flagsFor(words, { keepsNewValue: true }) : []);
     const { name, rawArgs, isDryRun, hasAnswers } = previewRequest(commands, words);
@@ -35,14 +38,15 @@ function replaces([, name]: readonly string[]): boolean {
   return name === 'set' || name === 'rotate';
 }
 
-/** `--yes` isn't among them, because it was meant for another plan. */
+/** `--yes` was meant for another plan, so it is only repeated beside the ID of one that was shown. */
 function flagsFor(
   words: readonly string[],
-  { storeAddress, files = new Map(), keepsNewValue }: Partial<OwnLoginFlags>,
+  { storeAddress, files = new Map(), keepsNewValue, yes }: Partial<OwnLoginFlags>,
 ): readonly string[] {
   return [
     ...(keepsNewValue && replaces(words) && !words.includes('--no-rollback') ? ['--no-rollback'] : []),
     ...(words.includes('--own-login') ? [] : ['--own-login']),
+    ...(yes && words.includes('--plan') ? ['--yes'] : []),
     ...(storeAddress ? ['--store-address', storeAddress] : []),
     ...(words[1] === 'new' ? [...files].flatMap(([key, file]) => ['--from-file', `${key}=${file}`]) : []),
   ];

@@ -70,7 +70,13 @@ export async function runChange(context: ChangeContext, request: DispatchRequest
 
 /** Nothing of one change outlives it: neither its write gate nor an entered value. */
 async function runAsCli(
-  { options, env, server, stopped, recheck }: ChangeContext & { readonly options: Required<CliOptions> },
+  {
+    options,
+    env,
+    server,
+    stopped,
+    recheck,
+  }: ChangeContext & { readonly options: Required<Pick<CliOptions, 'ownLogin'>> },
   { command, rawArgs, actor }: DispatchRequest,
   questions: Questions,
   mirror: Mirror,

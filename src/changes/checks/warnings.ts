@@ -1,10 +1,11 @@
-/** Warns of changes that may do harm, but that a script may rightly ask for. */
+/** Notes the harm that a change may do. workflows/gate/surprises.ts makes questions of these notes. */
 
 import { findUnchangedTlsKey } from '../../keys/selection/template-uses.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { noteSyncOutages } from '../delivery/plan/outages.ts';
 import { allConsumers } from '../delivery/plan/recipients.ts';
 import type { PlannedChange } from './change.ts';
+import { suppliesMissingValue } from './failing-readers.ts';
 import { findCopies } from './same-login.ts';
 
 export function addWarnings(
@@ -16,7 +17,7 @@ export function addWarnings(
   noteSyncOutages(context, readers);
   if (allConsumers(recipients).some(({ workload }) => workload.isVaultServer && !workload.isUnaffected))
     addNote?.('read-by-vault');
-  if (source.type !== 'kv' || source.isRestore) return;
+  if (source.type !== 'kv' || suppliesMissingValue(source)) return;
   const { path, tree, keys } = source;
   const copies = findCopies(context, path, keys);
   if (copies.length > 0) addNote?.('same-login', ...copies);

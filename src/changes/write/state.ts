@@ -13,7 +13,7 @@ import { changeOfDelivery } from '../delivery/change.ts';
 import { deliveryFacts, writeStates } from '../delivery/facts.ts';
 import { touchedByWrite } from '../delivery/reach.ts';
 import { deliveryFields } from '../delivery/state.ts';
-import { gatedProgress, WriteProgress } from './write-step.ts';
+import { gatedProgress, isWriteFinished, WriteProgress } from './write-step.ts';
 
 const DroppedVersion = z.strictObject({
   key: KeyName,
@@ -131,6 +131,7 @@ export function changeOfVersion(
         how: restores === undefined ? how : 'restore',
         ...gatedProgress(write),
         ...cleanRestoreOf(state, route === 'automatic-undo' ? keys : undefined),
+        ...limitCheckOf(state),
       },
     ],
     more,
@@ -139,6 +140,15 @@ export function changeOfVersion(
     ...change,
     overwrites: restores !== undefined || createsNoKey === true || replacesSomeKeys === true,
   };
+}
+
+function limitCheckOf(state: VersionState): Pick<PlannedWrite, 'limitCheck'> {
+  const { before, restores, destroysPrevious, dropsWorking, write, command } = state;
+  // The gate is passed while a write's intent is saved, so that state counts too. The bot can't stop a pasted command.
+  const isOpen = !isWriteFinished(write) && command === undefined;
+  return isOpen && before > 0 && !destroysPrevious
+    ? { limitCheck: { before, restores, drops: dropsWorking?.version } }
+    : {};
 }
 
 function cleanRestoreOf(

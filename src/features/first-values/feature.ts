@@ -10,8 +10,8 @@ import { unreadPathsFeature } from '../unread-paths/feature.ts';
 import { formerPath } from './guards/former-path.ts';
 import { movingSecret } from './guards/moving-secret.ts';
 import { oldData } from './guards/old-data.ts';
+import { newInstallations, rebuiltVault } from './guards/rebuilt-vault.ts';
 import { runningSecret } from './guards/running-secret.ts';
-import { newInstallations, youngMount } from './guards/young-mount.ts';
 import { offerMessageRecord } from './messages/record.ts';
 import { watchNewApps } from './messages/tasks.ts';
 import { describeSimilarPaths } from './move-in/former-paths.ts';
@@ -37,7 +37,7 @@ export const firstValuesFeature: Feature = {
   uses: [alertsFeature, unreadPathsFeature],
   operations: (sources) => [firstValuesOperation(sources), moveIn],
   valueHandlers: { [firstValuesType.kind]: handleFirstValues },
-  guards: { movingSecret, runningSecret, formerPath, youngMount, oldData },
+  guards: { movingSecret, runningSecret, formerPath, rebuiltVault, oldData },
   tasks: watchNewApps,
   todoSources: [placeholders],
   records: [checkOf(newInstallations), checkOf(offerMessageRecord)],

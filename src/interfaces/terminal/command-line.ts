@@ -26,6 +26,8 @@ export interface CliOptions {
   readonly config: string;
   /** Whether `--config` or CHATELAINE_CONFIG gave `config`. */
   readonly isConfigNamed: boolean;
+  /** The value of `--config`. */
+  readonly configFlag?: string | undefined;
   /** `--kubeconfig` and `--context`, which choose the cluster if there is no configuration file. */
   readonly cluster: { readonly kubeconfig?: string | undefined; readonly context?: string | undefined };
   readonly output: (typeof outputFormats)[number];
@@ -34,6 +36,8 @@ export interface CliOptions {
   readonly isVerbose: boolean;
   /** Set by `readOwnLoginFlags`, for `--own-login` without a configuration file. */
   readonly ownLogin?: OwnLoginFlags;
+  /** Set by `readOwnLoginFlags`, for `--yes` with a configuration file. That CLI then asks nothing, as in a script. */
+  readonly yes?: boolean;
   /** The command and its arguments. If there are none, the bot starts. */
   readonly words: readonly string[];
 }
@@ -65,6 +69,7 @@ export function readCommandLine(
     options: {
       config: named ?? defaultConfig,
       isConfigNamed: named !== undefined,
+      configFlag: flags.get('--config'),
       cluster: { kubeconfig: flags.get('--kubeconfig'), context: flags.get('--context') },
       output,
       failIfUnhealthy: words.includes('--exit-code'),

@@ -93,7 +93,10 @@ const ownLoginFlagSpecs: readonly FlagSpec[] = [
     description:
       'Use your own kubeconfig and Vault token, if there is no configuration file. Same as CHATELAINE_OWN_LOGIN=1',
   },
-  { name: 'yes', description: 'With --own-login and no configuration file, run the plan without asking' },
+  {
+    name: 'yes',
+    description: 'Ask nothing, and run the plan unless it has a finding. Only --plan answers a finding',
+  },
   {
     name: 'store-address',
     value: 'URL',

@@ -1,10 +1,9 @@
 /** The input and result types of a guard. */
 
 import type { PathMetadata } from '../../changes/checks/change.ts';
-import { isUnanswered } from '../../core/async/decision.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import type { Action, Text } from '../../core/cards/card.ts';
-import type { ChatelaineError } from '../../core/errors.ts';
+import { type ChatelaineError, isDenial } from '../../core/errors.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { KeyTree } from '../../core/ports/vault.ts';
 import type { GatedChange, PlannedWrite } from '../../engine/gate.ts';
@@ -19,6 +18,8 @@ export interface GuardContext extends Context, Pick<RequestContext, 'addNote'> {
   /** The features' guards. */
   readonly guards: Guards;
   readonly gitops?: ProposalServices | undefined;
+  /** Set for the run just before an effect. */
+  readonly isAfterPlan?: boolean;
   /** Ties the permit to a version whose keys a guard relies on. */
   readonly noteVersion?: (path: VaultPath, version: number) => void;
   /** Throws Kubernetes errors. */
@@ -44,13 +45,13 @@ export interface GuardFinding {
   readonly subject: string;
   /** For the note with this code. */
   readonly names: readonly string[];
-  /** More lines for Slack's question, and its first button. */
+  /** More lines for the question, and its first button. */
   readonly advice?: readonly Text[];
   readonly instead?: Action | undefined;
   /** Another way to go ahead, which also answers the question for later changes. */
   readonly lasting?: { readonly label: string; save(): Promise<void> } | undefined;
-  /** Set if the guard's read got no answer, and an answer might have stopped the change. */
-  readonly isUnanswered?: boolean;
+  /** Set if the guard's read was denied, which another attempt wouldn't change. */
+  readonly isDenied?: boolean | undefined;
   /** Replaces the usual error if the finding stops the change. */
   readonly error?: ChatelaineError;
 }
@@ -63,7 +64,5 @@ export type Guards = Readonly<Partial<Record<GateGuard, Guard>>>;
 /** The answer of a guard whose read has failed. */
 export function unchecked(error: unknown, { call }: GuardContext): readonly GuardFinding[] {
   if (!isRecoverable(error, call)) throw error;
-  return [
-    { code: 'last-copies-unchecked', subject: '', names: [error.problem], isUnanswered: isUnanswered(error) },
-  ];
+  return [{ code: 'last-copies-unchecked', subject: '', names: [error.problem], isDenied: isDenial(error) }];
 }

@@ -47,7 +47,6 @@ async function codeOf(
   reader: SyncedSecret | undefined,
   sign: Sign,
 ): Promise<FindingCode> {
-  // Release 0.7.0 let a script add a key to a Secret that syncs, so `key-in-pods` can't need `--confirm`.
   if (sign !== 'in-use' && sign !== 'only-in-pods') return codes[sign];
   if (reader !== undefined && (await areUsedKeysStored(context, reader, writes)))
     return 'running-keys-stored';
@@ -94,6 +93,7 @@ async function inspectSecret(
   const target = isVisible && reader ? formatFullName(context.view, reader) : undefined;
   return atRisk.map((each) => ({
     code,
+    isDenied: found.isDenied,
     subject: formatFullName(context.view, each),
     names: [isVisible ? `the Secret ${formatObjectName(each)}` : 'a Secret in another namespace'],
     instead: target === undefined || sign === 'key-in-pods' ? undefined : copyValuesAction({ target }),

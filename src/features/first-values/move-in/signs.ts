@@ -2,6 +2,7 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import { attempt } from '../../../core/async/interruption.ts';
+import { isDenial } from '../../../core/errors.ts';
 import { type KeyName, type ObjectName, ResourceName, type VaultPath } from '../../../core/names/names.ts';
 import type { Container, Pod } from '../../../core/ports/pods.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
@@ -29,6 +30,8 @@ export interface FoundSign {
   readonly sign: Sign;
   /** The Secrets from which the pods got their values. Empty if there may be nothing to copy. */
   readonly sources: readonly ObjectName[];
+  /** Whether the bot isn't allowed to list the pods. */
+  readonly isDenied?: boolean;
 }
 
 type Context = Pick<View, 'workloads' | 'secretSync'> & { readonly call: Call };
@@ -69,7 +72,7 @@ async function findInPods(context: Context, secret: ObjectName, sign: Sign): Pro
       .workloadsUsing(namespace, name)
       .flatMap((each) => findDroppedSecrets(context, each, pods));
     return replacing(secret, dropped);
-  }).recover(() => unlisted);
+  }).recover(unlisted);
 }
 
 /** A workload may name a new key of an extracted path, while its running pods got the value from elsewhere. */
@@ -103,7 +106,7 @@ async function findKeysInPods(
       replacing(reader, [...others, ...dropped]) ??
       (holders.length === 0 ? undefined : { sign: 'key-in-pods', sources: [] })
     );
-  }).recover(() => unlisted);
+  }).recover(unlisted);
 }
 
 function replacing({ namespace }: ObjectName, names: readonly ResourceName[]): FoundSign | undefined {
@@ -111,7 +114,9 @@ function replacing({ namespace }: ObjectName, names: readonly ResourceName[]): F
   return sources.length === 0 ? undefined : { sign: 'replaces', sources };
 }
 
-const unlisted: FoundSign = { sign: 'pods-unlisted', sources: [] };
+function unlisted(error: unknown): FoundSign {
+  return { sign: 'pods-unlisted', sources: [], isDenied: isDenial(error) };
+}
 
 /** The Secrets that a workload's pods have started with, and that neither their replacements nor Vault will have. */
 function findDroppedSecrets(

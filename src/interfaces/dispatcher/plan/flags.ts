@@ -13,7 +13,8 @@ export const planFlags = {
     .optional()
     .meta({
       title: 'Plan ID',
-      description: 'Only run if the plan is still the one that a dry run or preview showed under this ID',
+      description:
+        'Answer the findings that a dry run, preview or question showed under this ID, and only run if that plan is unchanged',
       isAskedLater: true,
     }),
   // Last, so that it also ends a command line.

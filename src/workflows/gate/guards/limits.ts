@@ -1,13 +1,50 @@
-/** The guard against a new key whose write would push out a version. */
+/** The guard against a write that would push out a version, if its plan hasn't shown that. */
 
-import { findDroppedVersion } from '../../../changes/checks/dropped-versions.ts';
+import { destroysCurrentVersion, findDroppedVersion } from '../../../changes/checks/dropped-versions.ts';
 import { checkPinsSurvive } from '../../../changes/checks/path-checks.ts';
 import { describeDroppedVersion } from '../../../changes/write/state.ts';
+import { noWayBack } from '../../../core/plan.ts';
+import type { PlannedWrite } from '../../../engine/gate.ts';
 import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
-import type { Guard, GuardFinding } from '../guard.ts';
+import type { Guard, GuardContext, GuardFinding } from '../guard.ts';
 
-/** Finds a version that an added key would push out. Any other write is bound to the version that its plan checked. */
-export const limits: Guard = async ({ creations, target }, context) => {
+export const limits: Guard = async (change, context) => {
+  // The plan has just read the limit itself.
+  const planned = context.isAfterPlan ? change.writes : [];
+  const found = [
+    findDroppedByAdditions(change, context),
+    ...planned.map((each) => findUnplanned(each, context)),
+  ];
+  return (await Promise.all(found)).flat();
+};
+
+/** The limit may have been lowered, or the server replaced, while the request waited. */
+async function findUnplanned(
+  { path, limitCheck }: PlannedWrite,
+  context: GuardContext,
+): Promise<readonly GuardFinding[]> {
+  if (limitCheck === undefined) return [];
+  const { vault, call } = context;
+  const { before, restores, drops } = limitCheck;
+  const metadata = await vault.metadata(path, call);
+  // Check-and-set refuses this write anyway.
+  if (metadata.currentVersion !== before) return [];
+  const limit = await vault.versionLimit(metadata, call);
+  if (destroysCurrentVersion({ metadata, limit }))
+    return [{ code: 'drops-version', subject: `${path} ${before}`, names: [noWayBack.message] }];
+  const dropped = await findDroppedVersion(context, { path, metadata, limit, count: 1, restores });
+  return dropped === undefined || dropped.version === drops
+    ? []
+    : [
+        {
+          code: 'drops-version',
+          subject: `${path} ${dropped.version}`,
+          names: [describeDroppedVersion(dropped)],
+        },
+      ];
+}
+
+const findDroppedByAdditions: Guard = async ({ creations, target }, context) => {
   const additions = creations.filter(({ how, metadata }) => how === 'add' && metadata.currentVersion > 0);
   const found = additions.map(async ({ path, metadata }): Promise<readonly GuardFinding[]> => {
     const limit = await context.vault.versionLimit(metadata, context.call);

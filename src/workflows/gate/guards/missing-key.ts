@@ -9,6 +9,7 @@ import { findUnreached, missingKeyReason } from '../../../changes/references/hol
 import { type KeysAfterWrites, readKeysAfter } from '../../../changes/references/key-names.ts';
 import { isGuessedGap } from '../../../changes/references/stuck.ts';
 import { describeHolder } from '../../../changes/verdict/inventory-cards.ts';
+import { isDenial } from '../../../core/errors.ts';
 import type { KeysAt } from '../../../core/ports/secret-sync.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import type { GatedChange } from '../../../engine/gate.ts';
@@ -47,7 +48,15 @@ export async function missingKey(
   const problem = isDenied ? 'Vault doesn’t let it list the keys of a path that they read' : error?.problem;
   return problem === undefined
     ? found
-    : [...found, { code: 'keys-unchecked', subject: '', names: [problem] }];
+    : [
+        ...found,
+        {
+          code: 'keys-unchecked',
+          subject: '',
+          names: [problem],
+          isDenied: error ? isDenial(error) : isDenied,
+        },
+      ];
 }
 
 export async function findKeysThatWorkloadsLack(change: Change, context: Context): Promise<MissingKeys> {

@@ -23,7 +23,7 @@ import { batchCard, restOfBatch, scheduleAlertCards } from './cards.ts';
 import { reportClustersAddedToBatch, requireLoadedClusters } from './clusters.ts';
 import { batchDeliveries } from './deliveries.ts';
 import { batchFacts } from './facts.ts';
-import { findEarlierResult, planItem, planScheduledItem } from './item.ts';
+import { findEarlierResult } from './item.ts';
 import { explainFailure } from './manual-steps.ts';
 import { stepsOfBatch } from './plan-steps.ts';
 import {
@@ -39,6 +39,7 @@ import {
 import { rotationContext, runRotation } from './rotation.ts';
 import { type IndexedItem, type RunningRotation, runningRotations, withRunning } from './running.ts';
 import { BatchState, type ItemRotation, isScheduled, vaultPathOfItem } from './state.ts';
+import { planRequestedItem, planScheduledItem } from './unattended.ts';
 import { batchWatch, lateFailureCheck, watchedAfter } from './watch.ts';
 import { candidatesForWave, canJoinWave, nextWaveSize } from './waves.ts';
 
@@ -155,9 +156,10 @@ async function planWave(context: StepContext<BatchState>, size: number): Promise
   const plan = async ({ item, index }: IndexedItem): Promise<RunningRotation | undefined> => {
     try {
       const earlier = await findEarlierResult(planning, item, batch);
-      const planner = isScheduled(batch) ? planScheduledItem : planItem;
+      const planner = isScheduled(batch) ? planScheduledItem : planRequestedItem;
       if (earlier === undefined) {
-        const planned = await planner({ ...planning, settings: settingsFor(item, batch) }, item, batch);
+        const settings = settingsFor(item, batch);
+        const planned = await planner({ ...planning, settings }, item, batch, context.answers);
         const restarted = planned.state.consumers.filter(isUnfinished);
         const budgets = await findBudgets(context, size > 1 ? restarted : []);
         return { ...planned, item, index, budgets: [...budgets.values()] };

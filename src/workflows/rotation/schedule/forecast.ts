@@ -4,9 +4,9 @@ import type { PlanContext } from '../../../changes/delivery/plan/context.ts';
 import { attempt } from '../../../core/async/interruption.ts';
 import type { ChatelaineError } from '../../../core/errors.ts';
 import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
-import { planScheduledItem } from '../batch/item.ts';
 import type { PlannedRotation } from '../batch/running.ts';
 import { type ItemRotation, isRoleItem } from '../batch/state.ts';
+import { planScheduledItem } from '../batch/unattended.ts';
 
 /** Has either a plan or an error. */
 export interface Forecast {

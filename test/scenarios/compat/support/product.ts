@@ -12,7 +12,7 @@ import { journals } from '../../../../src/engine/journal/entry.ts';
 import { type RecordKind, RecordStore } from '../../../../src/engine/records/records.ts';
 import { fromStored, storedNamesOf, toStored } from '../../../../src/engine/records/stored-names.ts';
 import { referenceRecord } from '../../../../src/features/alerts/reference/incidents.ts';
-import { newInstallations } from '../../../../src/features/first-values/guards/young-mount.ts';
+import { newInstallations } from '../../../../src/features/first-values/guards/rebuilt-vault.ts';
 import { lastReaders } from '../../../../src/features/unread-paths/last-readers.ts';
 import { fieldsOf } from '../../../../src/interfaces/dispatcher/arguments/fields.ts';
 import { parseCommand } from '../../../../src/interfaces/dispatcher/arguments/parse.ts';

@@ -1,6 +1,7 @@
 /** Gets the Slack app's two tokens from the environment or the person. They are only kept in memory. */
 
 import { capitalise } from '../../core/cards/card.ts';
+import { findWrongSlackShape, type SlackTokenKind, slackTokens } from '../../core/token-shapes.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';
 import { slackAppLink } from '../../setup/slack-app.ts';
 
@@ -20,21 +21,15 @@ interface TokenSource {
 
 const kinds = {
   bot: {
-    name: 'bot token',
-    prefix: 'xoxb-',
     variable: 'SLACK_BOT_TOKEN',
     where: 'On the app’s page, open “OAuth & Permissions”, and install the app to your workspace.',
   },
   app: {
-    name: 'app-level token',
-    prefix: 'xapp-',
     variable: 'SLACK_APP_TOKEN',
     where:
       'Open “Basic Information”, then “App-Level Tokens”, and generate a token with the scope connections:write.',
   },
 } as const;
-
-type Kind = (typeof kinds)[keyof typeof kinds];
 
 /** Asks until Slack accepts both tokens. */
 export async function obtainTokens(source: TokenSource): Promise<SlackTokens> {
@@ -42,21 +37,22 @@ export async function obtainTokens(source: TokenSource): Promise<SlackTokens> {
     source.write(
       `\nOpen this link to create the Slack app, unless you already have it:\n\n${slackAppLink()}\n\nIf Slack shows an empty manifest, paste the output of: chatelaine docs manifests/slack/app-manifest.yaml\n`,
     );
-  const bot = await obtainToken(source, kinds.bot, (token) => source.findProblem(token));
-  const app = await obtainToken(source, kinds.app, (token) => source.findProblem(bot, token));
+  const bot = await obtainToken(source, 'bot', (token) => source.findProblem(token));
+  const app = await obtainToken(source, 'app', (token) => source.findProblem(bot, token));
   return { bot, app };
 }
 
 async function obtainToken(
   { env, questions }: TokenSource,
-  kind: Kind,
+  kind: SlackTokenKind,
   askSlack: (token: string) => Promise<string | undefined>,
 ): Promise<string> {
-  const { name, prefix, variable, where } = kind;
+  const { name, prefix } = slackTokens[kind];
+  const { variable, where } = kinds[kind];
   for (let exported = env[variable] || undefined; ; exported = undefined) {
     const question = `${where} Paste the ${name} (${prefix}…). It won’t be shown or stored.`;
     const text = (exported ?? (await questions.askHidden(question)) ?? '').trim();
-    const problem = findWrongShape(kind, text) ?? (await askSlack(text));
+    const problem = findWrongSlackShape(kind, text) ?? (await askSlack(text));
     const what = exported === undefined ? `that ${name}` : `the ${name} in ${variable}`;
     if (problem === undefined) {
       questions.show({ state: 'success', title: `Slack accepted ${what}` });
@@ -64,12 +60,4 @@ async function obtainToken(
     }
     questions.show({ state: 'failure', title: `Can’t use ${what}`, lines: [capitalise(problem)] });
   }
-}
-
-/** Threat: the clipboard holds a Vault token or a password, which Slack would receive. */
-function findWrongShape({ name, prefix }: Kind, text: string): string | undefined {
-  if (text.startsWith(prefix) && /^[\w.-]{10,500}$/.test(text)) return undefined;
-  const other = Object.values(kinds).find((each) => each.prefix !== prefix && text.startsWith(each.prefix));
-  const needed = `The ${name} is a single word that starts with ${prefix}.`;
-  return other === undefined ? needed : `That is the ${other.name}. ${needed}`;
 }

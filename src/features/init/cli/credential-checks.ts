@@ -8,6 +8,7 @@ import type { Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log.ts';
 import type { BranchName } from '../../../core/names/git.ts';
 import { describeFirstError } from '../../../core/ports/doctor.ts';
+import { findWrongGitShape, findWrongSlackShape } from '../../../core/token-shapes.ts';
 import { listMembers } from '../../../interfaces/slack/list-members.ts';
 import type { CredentialChecks } from '../interview/questions.ts';
 
@@ -31,7 +32,7 @@ export function createChecks(options: CheckOptions): CredentialChecks {
   let acceptedBotToken: (() => string) | undefined;
   return {
     async slackMembers(token) {
-      const problem = await problemOf(token());
+      const problem = findWrongSlackShape('bot', token()) ?? (await problemOf(token()));
       if (problem !== undefined) return { problem };
       acceptedBotToken = token;
       return {
@@ -39,10 +40,12 @@ export function createChecks(options: CheckOptions): CredentialChecks {
       };
     },
     async appToken(token) {
-      const problem = await problemOf(acceptedBotToken?.(), token());
+      const problem = findWrongSlackShape('app', token()) ?? (await problemOf(acceptedBotToken?.(), token()));
       return problem === undefined ? { answer: true } : { problem };
     },
     async git({ base, ...place }, credentials, call) {
+      const wrongShape = 'token' in credentials && findWrongGitShape(place.host, credentials.token());
+      if (wrongShape) return { problem: wrongShape };
       const auth: GitAuth =
         'token' in credentials
           ? { kind: 'token', read: credentials.token }

@@ -53,5 +53,5 @@ test.for([
 test('swapped tokens in the environment are explained, and never sent to Slack', async () => {
   const { sent, shown } = await obtain({ SLACK_BOT_TOKEN: app, SLACK_APP_TOKEN: bot }, [bot, app]);
   expect(sent).toEqual([[bot], [bot, app]]);
-  expect(shown[0]?.lines).toEqual([expect.stringContaining('That is the app-level token.')]);
+  expect(shown[0]?.lines).toEqual([expect.stringContaining('That is the app-level token')]);
 });

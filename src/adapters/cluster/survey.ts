@@ -81,11 +81,10 @@ export interface Surveyor {
 export function openSurveyor(options: SurveyOptions): Surveyor {
   const { access, env, version, clock, log, isReadOnly, reviewsAccess } = options;
   const userAgent = `chatelaine/${version}`;
-  const config = loadKubeConfig(access, process.stdin.isTTY);
+  const config = loadKubeConfig(access, process.stdin.isTTY, env);
   limitPlugins(config);
   showPluginOutput(config);
-  const { server = '', skipTLSVerify } = config.getCurrentCluster() ?? {};
-  const proxy = proxyFromVariables(server, env, { skipsVerification: skipTLSVerify });
+  const proxy = proxyFromVariables(config.getCurrentCluster()?.server ?? '', env);
   const connection = openConnection(config, clock, userAgent, proxy);
   const serverClock = new ServerClock(clock, log);
   const sendAny = createSend({ connection, clock, serverClock, log, random: Math.random, userAgent });

@@ -1,8 +1,7 @@
 /** Names the connection variables that the CLI doesn't follow. It never shows a value, which may be a secret. */
 
-import { readProxySetting } from '../../adapters/clients/proxy-variables.ts';
 import { amendError, isKnownError } from '../../core/errors.ts';
-import { type Environment, findTokenFile, readClientCertificate, readOwnHeaders } from './vault-cli.ts';
+import { type Environment, findEmptyTokenPath, readClientCertificate, readOwnHeaders } from './vault-cli.ts';
 
 interface Rule {
   readonly names: RegExp;
@@ -16,18 +15,12 @@ interface Rule {
 const onlyVaultCli = 'which only the Vault CLI supports';
 
 const rules: readonly Rule[] = [
-  { names: /^(?:BAO|VAULT)_AGENT_ADDR$/, why: 'which only the Vault CLI and `chatelaine write` support' },
   { names: /^(?:BAO|VAULT)_(?:SRV_LOOKUP|MFA)$/, why: onlyVaultCli },
   { names: /^(?:BAO|VAULT)_(?:CLIENT_TIMEOUT|MAX_RETRIES)$/, why: onlyVaultCli, onlyAfterFailure: true },
   {
     names: /^ALL_PROXY$/i,
     why: 'which the Kubernetes and Vault CLIs ignore too. Set HTTPS_PROXY instead',
     onlyAfterFailure: true,
-  },
-  {
-    names: /^(?:HTTPS?_PROXY|https?_proxy|(?:BAO|VAULT)_(?:PROXY_ADDR|HTTP_PROXY))$/,
-    isFollowed: (env, name) => readProxySetting(env[name]),
-    why: 'which must be an http://, https:// or socks5:// URL',
   },
   {
     names: /^(?:BAO|VAULT)_CLIENT_(?:CERT|KEY)$/,
@@ -40,15 +33,9 @@ const rules: readonly Rule[] = [
     why: 'which must be a JSON object of strings without X-Vault- headers, and is only sent to VAULT_ADDR',
   },
   {
-    names: /^BAO_TOKEN_PATH$/,
-    isFollowed: (env, name) => findTokenFile(env) === env[name],
-    why: 'which must name a file with a token. Without BAO_ADDR, it is only read if ~/.vault-token has none',
-  },
-  {
-    names: /^VAULT_TOKEN_PATH$/,
-    // Only `bao` reads it, and other tools use the same name.
-    isFollowed: (env) => !env['BAO_ADDR'] || env['BAO_TOKEN_PATH'] !== undefined || findTokenFile(env),
-    why: 'which must name a file with a token. With BAO_ADDR, it replaces ~/.vault-token',
+    names: /^(?:BAO|VAULT)_TOKEN_PATH$/,
+    isFollowed: (env, name) => findEmptyTokenPath(env) !== name,
+    why: 'which must name a file with a token. It replaces ~/.vault-token',
   },
 ];
 

@@ -15,14 +15,18 @@ export function resolveUserPath({ folder, env }: UserShell, file: string): strin
   return resolve(folder, file.replace(/^~(?=\/)/, env['HOME'] ?? homedir()));
 }
 
-/** Returns the `given` files, or else the usual ones that exist, written as in KUBECONFIG. Undefined if there are none. */
+/**
+ * Returns the `given` files, else those in KUBECONFIG, else the usual one, written as in KUBECONFIG. Undefined if there
+ * are none. As in kubectl, a mistyped KUBECONFIG doesn't lead to the default cluster.
+ */
 export function findKubeconfig(shell: UserShell, given: string | undefined): string | undefined {
   const { env } = shell;
-  const resolveAll = (list: string): readonly string[] =>
-    list.split(delimiter).flatMap((file) => (file === '' ? [] : resolveUserPath(shell, file)));
-  if (given !== undefined) return resolveAll(given).join(delimiter);
-  const named = resolveAll(env['KUBECONFIG'] ?? '').filter((file) => existsSync(file));
-  if (named.length > 0) return named.join(delimiter);
+  const named = given ?? (env['KUBECONFIG'] || undefined);
+  if (named !== undefined)
+    return named
+      .split(delimiter)
+      .flatMap((file) => (file === '' ? [] : resolveUserPath(shell, file)))
+      .join(delimiter);
   const usual = join(env['HOME'] ?? homedir(), '.kube', 'config');
   return existsSync(usual) ? usual : undefined;
 }

@@ -18,7 +18,7 @@ import type { TerminalRunner } from '../assemble.ts';
 import type { OwnAccess, StartOptions } from '../connect/adapters.ts';
 import { withIgnoredVariables } from '../connect/ignored-variables.ts';
 import { findKubeconfig } from '../connect/own-kubeconfig.ts';
-import { readOwnAddress, readOwnSetting, readOwnToken } from '../connect/vault-cli.ts';
+import { findAddressVariable, readOwnAddress, readOwnSetting, readOwnToken } from '../connect/vault-cli.ts';
 import { findInstallation } from '../features.ts';
 import { isForOwnLogin } from '../own-login/supported.ts';
 import { withAssumptions } from './answers.ts';
@@ -77,14 +77,13 @@ export async function openOwnAccess(
   const address = readAddress(env);
   const writes = mayWrite !== undefined;
   if (address === undefined && (writes || command === 'vault status')) throw noAddress();
-  // As in kubectl, a mistyped KUBECONFIG must not lead to the default cluster.
-  const file = findKubeconfig(options, cluster.kubeconfig ?? (env['KUBECONFIG'] || undefined));
+  const file = findKubeconfig(options, cluster.kubeconfig);
   if (file === undefined) throw noKubeconfig();
   const access = { how: 'kubeconfig', file, context: cluster.context, isPersonal: true } as const;
   const surveyor = openSurveyor({ ...options, access, isReadOnly: true, reviewsAccess: writes });
   try {
     const { connection } = surveyor;
-    const { describeConnection, ...network } = await prepareNetwork(env, connection);
+    const { describeConnection, ...network } = prepareNetwork(env, connection);
     const context = oneLine(connection.config.getCurrentContext(), 200);
     const stores = await surveyor.stores(needsReads, { signal, requestId: 'discovery' });
     const namespace = readOwnSetting(env, 'NAMESPACE');
@@ -149,7 +148,7 @@ function readAddress(env: NodeJS.ProcessEnv): string | undefined {
   throw errorBeforeChange({
     code: 'config-invalid',
     activity: 'reading the address of Vault',
-    problem: 'VAULT_ADDR or BAO_ADDR must be an http:// or https:// URL without a password',
+    problem: `${findAddressVariable(env)} must be an http:// or https:// URL without a password`,
     next: 'Correct or unset the variable.',
   });
 }

@@ -28,7 +28,6 @@ import {
 import { loadConfiguration } from '../../setup/config/load.ts';
 import { version } from '../../version.ts';
 import { runCompletion } from '../complete.ts';
-import type { Environment } from '../connect/vault-cli.ts';
 import { recordChecks } from '../doctor/record-checks.ts';
 import { fromFeatures } from '../features.ts';
 import { runTrial } from '../try/try.ts';
@@ -93,7 +92,6 @@ export async function loadAndWrite(
   cluster: CliOptions['cluster'],
   words: readonly string[],
   signal: AbortSignal,
-  env: Environment = process.env,
 ): Promise<number> {
   const { runWrite } = await import('../../write.ts');
   const input = quietTerminal() ?? process.stdin;
@@ -101,7 +99,7 @@ export async function loadAndWrite(
     if (isInTerminal()) quietTerminal()?.silence();
   };
   const common = { ...terminal, silence, clock: systemClock, version, signal };
-  return runWrite({ ...common, env, input, cluster, folder: userFolder() }, words);
+  return runWrite({ ...common, env: process.env, input, cluster, folder: userFolder() }, words);
 }
 
 /**

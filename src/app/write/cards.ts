@@ -24,7 +24,7 @@ export function describeUnchecked(unchecked: readonly Unchecked[]): string {
 
 /** What each check needs. */
 export const neededAccess: Readonly<Record<Unchecked, string>> = {
-  vault: 'access to Vault’s sys/seal-status',
+  vault: 'the line’s fingerprint, with access to Vault’s sys/seal-status',
   versions: '`read` on the paths’ metadata',
   cluster: '`get` on the ExternalSecrets',
   keys: '`read` on the paths’ subkeys or data',

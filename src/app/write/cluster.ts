@@ -67,8 +67,8 @@ export const otherContext =
 
 /** Sends no request yet. Throws config-invalid. */
 export function openOwnCluster(options: ClusterOptions, call: Call): OwnCluster {
-  const { env, cluster } = options;
-  const file = findKubeconfig(options, cluster.kubeconfig ?? (env['KUBECONFIG'] || undefined));
+  const { cluster } = options;
+  const file = findKubeconfig(options, cluster.kubeconfig);
   if (file === undefined)
     throw refusal(
       'reading a Secret needs a kubeconfig, and there is none',

@@ -11,7 +11,7 @@ import type { KeyPath, SecretMetadata } from '../../core/ports/vault.ts';
 import { connectTo, kvOf, type LoggedIn } from '../../worker/vault-session.ts';
 import { readVersion } from '../../worker/versions.ts';
 import {
-  readAgentAddress,
+  findAddressVariable,
   readOwnAddress,
   readOwnRoute,
   readOwnSetting,
@@ -41,23 +41,22 @@ export function isOtherVault(line: WriteLine, server: Server): boolean {
   return checkFingerprint(line, facts).different?.includes('vault') === true;
 }
 
-/** An agent comes first, as in the Vault CLI. Release 0.8.0 ignored it, so a leftover variable must not stop a write. */
-async function findServer({ env, clock, call, warn }: Entry, line: WriteLine): Promise<Server> {
+async function findServer({ env, clock, call }: Entry): Promise<Server> {
   const namespace = readOwnSetting(env, 'NAMESPACE') ?? '';
-  const addresses = [readAgentAddress(env), readOwnAddress(env)].filter((each) => each !== undefined);
-  for (const address of addresses) {
-    if (address !== addresses[0])
-      warn('Skipped your Vault Agent, because the line’s Vault didn’t answer there');
-    const route = readOwnRoute(env, address);
-    if (route === undefined) continue;
-    const connection = connectTo({ ...route, namespace, clock });
-    const clusterId = await fetchClusterId(route.address, connection, call.signal);
-    const server = { address, namespace, clusterId, connection };
-    if (address === addresses.at(-1) || (clusterId && !isOtherVault(line, server))) return server;
-    await connection.transport.close();
+  const address = readOwnAddress(env) ?? '';
+  const route = readOwnRoute(env, address);
+  if (route === undefined) {
+    const variable = findAddressVariable(env) ?? 'VAULT_ADDR or BAO_ADDR';
+    const problem = `${variable} must be an http://, https:// or unix:// URL without a password`;
+    throw refusal(problem, `Set it, and log in with the Vault CLI. ${withoutCli}`, 'vault-login');
   }
-  const problem = 'VAULT_ADDR or BAO_ADDR must be an http://, https:// or unix:// URL without a password';
-  throw refusal(problem, `Set it, and log in with the Vault CLI. ${withoutCli}`, 'vault-login');
+  const connection = connectTo({ ...route, namespace, clock });
+  return {
+    address,
+    namespace,
+    connection,
+    clusterId: await fetchClusterId(route.address, connection, call.signal),
+  };
 }
 
 /** Sends no token yet. The caller closes `connection.transport`. Throws vault-login and config-invalid. */
@@ -68,7 +67,7 @@ export async function openOwnVault(entry: Entry, line: WriteLine): Promise<OwnVa
     throw refusal('your Vault token isn’t valid', logIn, 'vault-login');
   // A Vault Agent may add a token of its own.
   const headers: LoggedIn['headers'] = token === undefined ? {} : { 'x-vault-token': token };
-  const session = { ...(await findServer(entry, line)), headers, signal: call.signal };
+  const session = { ...(await findServer(entry)), headers, signal: call.signal };
   const kv = kvOf(session, line.mount);
   async function refuses(path: string): Promise<boolean> {
     const info = { activity: 'checking your login', path, capability: 'read', writes: false } as const;

@@ -16,7 +16,6 @@ import { openQuestions } from '../../interfaces/terminal/questions.ts';
 import { renderCard, type TerminalStyle } from '../../interfaces/terminal/render-card.ts';
 import { exitCodes } from '../../interfaces/terminal/result.ts';
 import { withIgnoredVariables } from '../connect/ignored-variables.ts';
-import { withoutAgent } from '../connect/vault-cli.ts';
 import { readWriteArguments, type WriteArguments } from './arguments.ts';
 import {
   describeUnchecked,
@@ -59,10 +58,8 @@ export async function runWrite(options: WriteOptions, words: readonly string[]):
     request = readWriteArguments(words);
     return await connectAndWrite(openSession({ ...options, writeError }), request);
   } catch (thrown) {
-    // Unlike the other commands, this one doesn't ignore an agent.
-    const env = withoutAgent(options.env);
     // The signal's reason comes from the main bundle, so it isn't a known error here.
-    const error = withIgnoredVariables(thrown === options.signal.reason ? stopped() : thrown, env);
+    const error = withIgnoredVariables(thrown === options.signal.reason ? stopped() : thrown, options.env);
     if (!isKnownError(error)) throw error;
     writeError(renderCard(errorCard(aboutPerson(error)), options.style));
     return request === undefined ? exitCodes.usage : exitCodes.failed;
@@ -179,20 +176,24 @@ async function getConsent(
 ): Promise<void> {
   const isCopy = line.source !== undefined;
   const doubt = doubts.length === 0 ? undefined : describeUnchecked(doubts);
-  if (isCopy && !session.questions.hasPerson) assertScriptMayCopy(line, yes, doubts);
+  if (!session.questions.hasPerson) assertScriptMayWrite(line, yes, doubts);
   if (doubt !== undefined) session.warn(capitalise(doubt));
   // Entering a value confirms its path.
   const hasSilentPath = line.writes.some(({ keys }) => keys.every(({ recipe }) => recipe !== undefined));
   if (isCopy || hasSilentPath || doubt !== undefined) await session.confirm('Continue?');
 }
 
-function assertScriptMayCopy(line: WriteLine, yes: boolean, doubts: readonly Unchecked[]): void {
-  // In the right Vault, a copy that replaces nothing can't lose a value, whatever the versions are.
+/** A person is asked about each doubt. A script can't be, so it stops, before it reads any input. */
+function assertScriptMayWrite(line: WriteLine, yes: boolean, doubts: readonly Unchecked[]): void {
+  // In the right Vault, an entered value and a copy that replaces nothing can't lose a value, whatever the versions are.
   const mayReplace = line.isRepair && line.writes.some(({ after }) => after > 0);
-  const needs = doubts.filter((each) => each !== 'versions' || mayReplace).map((each) => neededAccess[each]);
-  const next = `That needs ${listInProse(needs)}. Or ask for a new line, or run this one in a terminal, which asks instead.`;
-  if (needs.length > 0) throw refusal(`Chatelaine ${describeUnchecked(doubts)}`, next);
-  if (!yes)
+  const blocking = doubts.filter((each) => each !== 'versions' || mayReplace);
+  if (blocking.length > 0)
+    throw refusal(
+      `Chatelaine ${describeUnchecked(blocking)}`,
+      `That needs ${listInProse(blocking.map((each) => neededAccess[each]))}. Or ask for a new line, or run this one in a terminal, which asks instead.`,
+    );
+  if (line.source !== undefined && !yes)
     throw refusal('there is no terminal to confirm the copy', 'Run the line in a terminal, or add --yes.');
 }
 

@@ -23,7 +23,7 @@ export interface PlannedLine extends Omit<WriteLine, 'mount' | 'fingerprint'> {
 
 /**
  * Returns a line of `chatelaine write`. A fact that Vault doesn't give is left out of the fingerprint, and the CLI then
- * says that it can't check it. Every path needs a key or `allOf`, unless the line copies another path.
+ * asks a person, or may refuse a script. Every path needs a key or `allOf`, unless the line copies another path.
  */
 export async function writeCommand(
   { vault, call }: LineContext,

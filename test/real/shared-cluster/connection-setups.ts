@@ -235,8 +235,8 @@ export const setups: readonly Setup[] = [
     name: 'a leftover proxy, and verified TLS',
     only: 'vault',
     start: async (server) => ingress({ env: { VAULT_PROXY_ADDR: await proxies.broken() } })(server),
-    connects: 'chatelaine',
-    sendsTo: 'ingress',
+    connects: 'neither',
+    says: /behind a proxy.*VAULT_PROXY_ADDR/s,
   },
   { name: 'VAULT_HEADERS', only: 'vault', start: ingress({ env: { VAULT_HEADERS } }, { password }) },
   {
@@ -284,7 +284,5 @@ export const setups: readonly Setup[] = [
       url: (await proxies.broken()).replace('socks5', 'http'),
       env: { VAULT_AGENT_ADDR: url },
     }),
-    connects: 'judge',
-    says: /Ignored VAULT_AGENT_ADDR/,
   },
 ];

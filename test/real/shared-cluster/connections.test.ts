@@ -37,7 +37,7 @@ const cluster = useSharedCluster(async ({ adminApi, vault }) => {
   });
 });
 
-/** The CLI may try a direct connection first. This keeps it from asking a real DNS server. */
+/** Leads a direct connection to the stranger, and keeps the CLI from asking a real DNS server. */
 const resolver = `const dns = require('node:dns'), { lookup } = dns;
 dns.lookup = (name, ...rest) => name === '${strangerHost}'
   ? lookup('127.0.0.1', ...rest)

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import type { Cluster, User } from '@kubernetes/client-node';
 import { z } from 'zod';
-import { tokenFileUser } from './token-file.ts';
+import { hasTokenFile, tokenFileUser } from './token-file.ts';
 
 const Settings = z.object({
   tokenFile: z.string().nullish(),
@@ -41,6 +41,18 @@ export function completeUser(user: User, kubeconfig: unknown, directory: string)
     ...(settings.tokenFile && { ...tokenFileUser(resolve(directory, settings.tokenFile)), token: undefined }),
     name: user.name,
   };
+}
+
+/** Whether requests as this user have an Authorization header. */
+export function hasLogin({ token, username, exec, authProvider }: User): boolean {
+  return Boolean(token || username || exec || authProvider);
+}
+
+/** kubectl starts no credential plugin for a user who has a token, a password or a client certificate. */
+export function withoutUnusedPlugin(user: User): User {
+  const hasCertificate = (user.certData || user.certFile) && (user.keyData || user.keyFile);
+  const hasOwn = user.token || hasTokenFile(user) || user.username || hasCertificate;
+  return hasOwn ? { ...user, exec: undefined } : user;
 }
 
 /** A bare name is looked up on the PATH. */

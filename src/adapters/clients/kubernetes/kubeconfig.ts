@@ -4,7 +4,8 @@ import { type Cluster, KubeConfig, type User } from '@kubernetes/client-node';
 import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { trimEndSlashes } from '../../../core/text.ts';
 import { loadKubeconfigFiles } from './kubeconfig-files.ts';
-import { withExecInfo } from './kubeconfig-users.ts';
+import { hasLogin, withExecInfo, withoutUnusedPlugin } from './kubeconfig-users.ts';
+import { applyPluginPolicy } from './plugin-policy.ts';
 import { tokenFileUser } from './token-file.ts';
 
 /** How to reach the API server. */
@@ -29,11 +30,11 @@ export type ClusterAccess =
 
 /**
  * Throws config-invalid if something can't be read. Sends no request yet. `hasTerminal` tells a credential plugin that
- * it can ask the user for input.
+ * it can ask the user for input. `env` selects the `kuberc` that may forbid the plugin.
  */
-export function loadKubeConfig(access: ClusterAccess, hasTerminal = false): KubeConfig {
+export function loadKubeConfig(access: ClusterAccess, hasTerminal = false, env = process.env): KubeConfig {
   const config = new KubeConfig();
-  if (access.how === 'kubeconfig') loadKubeconfigFile(config, access, hasTerminal);
+  if (access.how === 'kubeconfig') loadKubeconfigFile(config, access, hasTerminal, env);
   else if (access.how === 'in-cluster') loadInCluster(config);
   else loadAddress(config, access);
   return config;
@@ -43,6 +44,7 @@ function loadKubeconfigFile(
   config: KubeConfig,
   { file, context, isPersonal }: ClusterAccess & { how: 'kubeconfig' },
   hasTerminal: boolean,
+  env: NodeJS.ProcessEnv,
 ): void {
   const next = isPersonal && 'Check KUBECONFIG, --kubeconfig and --context.';
   loadKubeconfigFiles(config, file, (path, cause) =>
@@ -55,14 +57,14 @@ function loadKubeconfigFile(
   const user = findUser(config);
   if (!cluster?.server || user === null)
     throw invalid(`the kubeconfig doesn’t define a cluster with a server, and a user, for ${which}`, next);
-  if (needsTls(cluster))
+  if (needsTls(cluster, user))
     throw invalid(
-      `the kubeconfig’s server for ${which} must start with https://, except for loopback addresses`,
+      `the kubeconfig’s server for ${which} must start with https://, except for a loopback address without proxy-url`,
       next,
     );
   // client-node accepts an http:// URL only with `skipTLSVerify`. It uses the first entry with a given name.
   if (isPlain(cluster)) config.clusters.unshift({ ...cluster, skipTLSVerify: true });
-  config.users.unshift(withExecInfo(user, cluster, hasTerminal));
+  config.users.unshift(withExecInfo(applyPluginPolicy(withoutUnusedPlugin(user), env), cluster, hasTerminal));
   config.contexts = config.contexts.map((each) =>
     each.name === config.currentContext ? { ...each, user: user.name } : each,
   );
@@ -72,11 +74,15 @@ function isPlain(cluster: Cluster | null): boolean {
   return URL.parse(cluster?.server ?? '')?.protocol === 'http:';
 }
 
-/** Whether the token would cross a network in plaintext, although the kubeconfig doesn't ask for an insecure connection. */
-function needsTls(cluster: Cluster): boolean {
-  return (
-    isPlain(cluster) && isPlaintextOverNetwork(cluster.server) && !cluster.skipTLSVerify && !cluster.proxyUrl
-  );
+/**
+ * kubectl sends no credentials to an http:// server. Here they may go to one on this machine, but never across a network.
+ * Without credentials, the kubeconfig must still ask for an insecure connection or a proxy.
+ */
+function needsTls(cluster: Cluster, user: User): boolean {
+  if (!isPlain(cluster)) return false;
+  const isRemote = isPlaintextOverNetwork(cluster.server);
+  if (hasLogin(user)) return isRemote || Boolean(cluster.proxyUrl);
+  return isRemote && !cluster.skipTLSVerify && !cluster.proxyUrl;
 }
 
 /** `kubectl proxy` logs in for its clients, so its context needs no user. */

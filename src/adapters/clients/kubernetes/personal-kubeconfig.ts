@@ -7,12 +7,8 @@ interface PluginRunner {
   getCredential?: (user: unknown) => Promise<unknown>;
 }
 
-/**
- * Starts no credential plugin for a user who has a token, and otherwise one at a time. client-node would start one for
- * each waiting request, and each may open a browser.
- */
+/** Starts one credential plugin at a time. client-node would start one for each waiting request, and each may open a browser. */
 export function limitPlugins(config: KubeConfig): void {
-  config.users = config.users.map((user) => (user.token ? { ...user, exec: undefined } : user));
   for (const runner of Reflect.get(config, 'authenticators') as readonly PluginRunner[]) {
     const run = runner.getCredential?.bind(runner);
     if (run === undefined) continue;

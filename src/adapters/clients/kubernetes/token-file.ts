@@ -50,3 +50,7 @@ export class TokenFile {
 export function tokenFileUser(file: string): User {
   return { name: 'chatelaine', authProvider: { name: authProviderName, config: { file } } };
 }
+
+export function hasTokenFile(user: User): boolean {
+  return user.authProvider?.name === authProviderName;
+}

@@ -80,7 +80,7 @@ async function attempt(
 const ownLoginFailures: Partial<Readonly<Record<WorkerFailure, string>>> = {
   'vault-unreachable': 'the CLI couldn’t reach Vault',
   'invalid-request':
-    'your Vault token may be for another Vault, because VAULT_ADDR or BAO_ADDR isn’t set to this one’s URL',
+    'your Vault token may be for another Vault, because VAULT_ADDR or BAO_ADDR isn’t set to this one’s URL, or an agent’s address replaces it',
   'vault-login':
     'there is no Vault token in VAULT_TOKEN, BAO_TOKEN, the token helper or the token file (BAO_TOKEN_PATH or ~/.vault-token)',
   'vault-denied': 'your Vault token has expired, or lacks the `read` and `update` capabilities on this path',

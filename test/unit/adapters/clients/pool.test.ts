@@ -16,10 +16,10 @@ const leaf = issue();
 const chain = { cert: leaf.cert + issuing.cert, key: leaf.key };
 const tls = { ca: root.cert };
 
-async function serve(name: string, certificate = chain) {
-  const server = createServer(certificate, (_request, response) => response.end(name));
+async function serve(name: string) {
+  const server = createServer(chain, (_request, response) => response.end(name));
   const port = await listenForTest(server);
-  return { server, port, url: `https://127.0.0.1:${port}` };
+  return { port, url: `https://127.0.0.1:${port}` };
 }
 
 /** Returns the name of the server that answered, or the error. */
@@ -61,35 +61,24 @@ test.each([
   expect(socks.asked).toEqual(ports);
 });
 
-async function withFallback(certificate = chain): Promise<Network> {
-  const { url } = await startSocksProxy((await serve('proxied', certificate)).port);
-  return { tls, proxy: { url, fallbackFor: {} } };
-}
-
-test('once a direct connection has worked, no pool switches to the fallback', async () => {
-  const [{ url, server }, network] = [await serve('direct'), await withFallback()];
-  expect(await ask(url, network)).toBe('direct');
-  server.setSecureContext(makeCertificate('stranger'));
-  expect(await ask(url, network)).toContain('untrusted');
-});
-
-test('uses the fallback if another server has the address', async () => {
-  const { url } = await serve('direct', makeCertificate('stranger'));
-  expect(await ask(url, await withFallback())).toBe('proxied');
-});
-
-test('chooses again if neither route connected', async () => {
-  const stranger = makeCertificate('stranger');
-  const [{ url, server }, network] = [await serve('direct', stranger), await withFallback(stranger)];
-  expect(await ask(url, network)).toContain('untrusted');
-  server.setSecureContext(chain);
-  expect(await ask(url, network)).toBe('direct');
-});
+test.each([
+  ['works', async () => (await startSocksProxy((await serve('proxied')).port)).url, 'proxied'],
+  ['hangs up', async () => (await startConnectProxy('hang up')).url, 'set in OWN'],
+  ['is mistyped', async () => 'sock5://127.0.0.1', 'URL isn’t valid'],
+])(
+  'a server with a trusted certificate isn’t reached directly if the proxy %s',
+  async (_what, start, expected) => {
+    const { url } = await serve('direct');
+    expect(await ask(url, { tls, proxy: proxyFromVariables(url, { OWN: await start() }, 'OWN') })).toContain(
+      expected,
+    );
+  },
+);
 
 describe('plain HTTP through the HTTP proxy in a variable', () => {
   const askVia = (url: string, address: string) =>
     ask(`${address}/v1`, {
-      proxy: proxyFromVariables(address, { OWN: url.replace('//', '//me:pass@') }, { override: 'OWN' }),
+      proxy: proxyFromVariables(address, { OWN: url.replace('//', '//me:pass@') }, 'OWN'),
     });
   const echo = (status: number) =>
     http.createServer(({ url, headers }, response) =>

@@ -43,6 +43,7 @@ test.each([
 test.each([
   ['https://api.example.org', '', true],
   ['https://api.example.org', 'other.test, example.org', false],
+  ['https://api.example.org', 'other.test example.org', true],
   ['https://api.example.org', 'ample.org', true],
   ['https://api.example.org:6443', 'api.example.org:443', true],
   ['https://api.example.org', '*', false],
@@ -57,24 +58,18 @@ test.each([
 });
 
 test.each([
-  ['https://vault.test', { HTTPS_PROXY: 'http://a.test' }, undefined, undefined],
-  ['https://vault.test', { HTTPS_PROXY: 'socks5://a.test' }, undefined, 'direct'],
-  ['https://vault.security.svc', { HTTPS_PROXY: 'http://a.test' }, undefined, 'direct'],
-  ['http://vault.test', { HTTP_PROXY: 'http://a.test' }, undefined, undefined],
-  ['http://vault.test', { HTTP_PROXY: 'http://b.test' }, 'http://a.test', undefined],
-  ['https://vault.test', { NODE_TLS_REJECT_UNAUTHORIZED: '0' }, 'http://a.test', undefined],
-  ['https://vault.test', { HTTPS_PROXY: 'socks5://a.test' }, 'ftp://b.test', 'direct'],
-  ['https://vault.test', { NO_PROXY: '*' }, 'http://a.test', 'direct'],
-  ['https://vault.test', { HTTPS_PROXY: 'http://b.test' }, 'http://a.test', 'http://b.test'],
-])(
-  'for %s with %j and the override %s, the route before the proxy is %s',
-  (address, env, override, first) => {
-    const { url, fallbackFor } =
-      proxyFromVariables(address, { ...env, OWN: override }, { override: override && 'OWN' }) ?? {};
-    expect(url).toContain('a.test');
-    expect(fallbackFor && (fallbackFor.proxy?.url ?? 'direct')).toBe(first);
-  },
-);
+  ['https://vault.test', { HTTPS_PROXY: 'socks5://a.test' }, undefined, 'socks5://a.test'],
+  ['https://vault.security.svc', { HTTPS_PROXY: 'http://a.test' }, undefined, 'http://a.test'],
+  ['https://vault.test', { HTTPS_PROXY: 'ftp://a.test' }, undefined, ''],
+  ['https://vault.test', { HTTPS_PROXY: 'socks5://a.test' }, 'ftp://b.test', ''],
+  ['https://vault.test', { NO_PROXY: '*' }, 'http://a.test', 'http://a.test'],
+  ['https://vault.test', { HTTPS_PROXY: 'http://b.test' }, 'http://a.test', 'http://a.test'],
+])('for %s with %j and the override %s, the only route is %j', (address, env, override, url) => {
+  expect(proxyFromVariables(address, { ...env, OWN: override }, override && 'OWN')).toMatchObject({
+    url,
+    coversServices: true,
+  });
+});
 
 test.each([
   [{ http_proxy: 'sock5://a.test' }, 'http_proxy'],

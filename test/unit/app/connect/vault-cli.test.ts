@@ -24,18 +24,36 @@ function write(name: string, content: string): string {
   return join(directory, name);
 }
 
-test('an empty BAO_ADDR doesn’t hide VAULT_ADDR', () => {
-  expect(readOwnAddress({ BAO_ADDR: '', VAULT_ADDR: 'https://vault.test' })).toBe('https://vault.test');
+test.each([
+  ['an empty BAO_ADDR doesn’t hide VAULT_ADDR from vault', { BAO_ADDR: '' }, 'vault'],
+  ['it hides it from bao', { BAO_ADDR: '', BAO_TOKEN: 'token' }, undefined],
+  ['an agent comes first', { VAULT_AGENT_ADDR: 'agent' }, 'agent'],
+  ['so does that of bao', { BAO_ADDR: 'bao', BAO_AGENT_ADDR: 'agent' }, 'agent'],
+  [
+    'the agent of vault doesn’t get the token for BAO_ADDR',
+    { BAO_ADDR: 'bao', VAULT_AGENT_ADDR: 'agent' },
+    'bao',
+  ],
+])('the address: %s', (_what, env, expected) => {
+  expect(readOwnAddress({ VAULT_ADDR: 'vault', ...env })).toBe(expected);
 });
 
 describe('the token', () => {
   const helper = `token_helper = "${write('helper', '#!/bin/sh\necho "$1-helper$VAULT_ADDR"\n')}"\n`;
   const BAO_TOKEN_PATH = write('token', 'path');
+  const silent = `token_helper = "${write('silent', '#!/bin/sh\n')}"\n`;
   const failing = `token_helper = "${write('failing', '#!/bin/sh\necho locked; exit 1\n')}"\n`;
 
   test.each([
     ['the variable comes first', { VAULT_TOKEN: 'variable' }, { '.vault': helper }, 'variable'],
     ['an empty variable is unset', { VAULT_TOKEN: '', BAO_TOKEN: '' }, {}, 'file'],
+    [
+      'an empty BAO_TOKEN hides VAULT_TOKEN from bao',
+      { BAO_ADDR: 'b', BAO_TOKEN: '', VAULT_TOKEN: 'other' },
+      {},
+      'file',
+    ],
+    ['VAULT_CONFIG_PATH may start with ~', { VAULT_CONFIG_PATH: '~/own' }, { own: helper }, 'get-helper'],
     ['the helper gets the address', { VAULT_ADDR: '@a' }, { '.vault': helper }, 'get-helper@a'],
     ['OpenBao has its own helper', { BAO_ADDR: 'b' }, { '.bao': helper }, 'get-helper'],
     ['Vault’s helper isn’t asked for BAO_ADDR', { BAO_ADDR: 'b' }, { '.vault': helper }, 'file'],
@@ -48,12 +66,13 @@ describe('the token', () => {
       {},
       'file',
     ],
-    ['BAO_TOKEN_PATH comes second otherwise', { BAO_TOKEN_PATH }, {}, 'file'],
-    ['BAO_TOKEN_PATH is the only file', { BAO_TOKEN_PATH }, { '.vault-token': '' }, 'path'],
+    ['BAO_TOKEN_PATH replaces the file for VAULT_ADDR', { VAULT_ADDR: 'a', BAO_TOKEN_PATH }, {}, 'path'],
+    ['vault doesn’t read VAULT_TOKEN_PATH', { VAULT_TOKEN_PATH: BAO_TOKEN_PATH }, {}, 'file'],
     ['BAO_TOKEN_PATH is no file', { BAO_ADDR: 'b', BAO_TOKEN_PATH: directory }, {}, undefined],
     ['the file is in UTF-16', {}, { '.vault-token': Buffer.from('\ufefffile\r\n', 'utf16le') }, 'file'],
     ['a comment names no helper', {}, { '.vault': `# ${helper}` }, 'file'],
-    ['a failing helper’s output is no token', {}, { '.vault': failing }, 'file'],
+    ['nothing replaces a failing helper', {}, { '.vault': failing, '.bao': helper }, undefined],
+    ['nothing replaces a helper without a token', {}, { '.vault': silent }, undefined],
   ])('%s', (_what, env, files, expected) => {
     const HOME = mkdtempSync(join(directory, 'home-'));
     for (const [name, content] of Object.entries({ '.vault-token': 'file\n', ...files }))
@@ -91,18 +110,10 @@ describe('a server with a private certificate for vault.test', () => {
   });
 });
 
-test.each([
-  ['https://vault.test', 'false', true],
-  ['https://vault.test', 'true', false],
-  ['http://vault.test', 'false', false],
-])(
-  'for %s with VAULT_SKIP_VERIFY=%s, a direct connection comes before the proxy: %s',
-  (address, VAULT_SKIP_VERIFY, isFirst) => {
-    const { proxy } = readOwnNetwork({ VAULT_PROXY_ADDR: 'socks5://proxy.test', VAULT_SKIP_VERIFY }, address);
-    expect(proxy?.variable).toBe('VAULT_PROXY_ADDR');
-    expect(proxy?.fallbackFor !== undefined).toBe(isFirst);
-  },
-);
+test('VAULT_PROXY_ADDR comes before HTTPS_PROXY', () => {
+  const env = { VAULT_PROXY_ADDR: 'socks5://own.test', HTTPS_PROXY: 'http://usual.test' };
+  expect(readOwnNetwork(env, 'https://vault.test').proxy?.url).toBe('socks5://own.test');
+});
 
 test('names the variable of a directory that is missing', () => {
   expect(() => readOwnTls({ BAO_CAPATH: join(directory, 'none') })).toThrow('the directory in BAO_CAPATH');
@@ -123,10 +134,8 @@ describe('ignored variables', () => {
     ['another server’s headers', { VAULT_HEADERS: '{"a":"hunter2"}', VAULT_ADDR: 'a', BAO_ADDR: 'b' }],
     ['the wrong key', { VAULT_CLIENT_CERT: write('valid', valid.cert), VAULT_CLIENT_KEY }],
     ['an expired certificate', { VAULT_CLIENT_CERT: write('expired', expired.cert), VAULT_CLIENT_KEY }],
-    ['an unknown kind of proxy', { https_proxy: 'ftp://me:hunter2@proxy.test' }],
     ['a missing token file', { BAO_TOKEN_PATH: join(directory, 'hunter2') }],
     ['a missing token file of bao', { VAULT_TOKEN_PATH: join(directory, 'hunter2'), BAO_ADDR: 'b' }],
-    ['an agent', { VAULT_AGENT_ADDR: 'hunter2' }],
   ])('warns about %s, without the value', (_what, env) => {
     const lines = describeIgnoredVariables({ ...env, HOME: directory }, false);
     expect(lines).toEqual([expect.stringContaining(`Ignored ${Object.keys(env)[0]}`)]);

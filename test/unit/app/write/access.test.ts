@@ -110,14 +110,14 @@ describe('an agent', () => {
     );
   });
 
-  test('is skipped with a warning if it is gone', async () => {
-    expect(await enter({ VAULT_AGENT_ADDR: missingSocket })).toEqual(ended(0, 'Skipped your Vault Agent'));
+  test('isn’t replaced by VAULT_ADDR if it is gone', async () => {
+    expect(await enter({ VAULT_AGENT_ADDR: missingSocket })).toEqual(ended(1, 'Nothing was'));
   });
 
-  test('is skipped if it belongs to another Vault', async () => {
+  test('isn’t replaced by VAULT_ADDR if it belongs to another Vault', async () => {
     const status = { ...(await (await asRoot('sys/seal-status')).json()), cluster_id: 'another' };
     const agent = await startAgent([[/seal-status/, 200, JSON.stringify(status)]]);
-    expect(await enter({ VAULT_AGENT_ADDR: agent })).toEqual(ended(0, 'Skipped your Vault Agent'));
+    expect(await enter({ VAULT_AGENT_ADDR: agent })).toEqual(ended(1, 'doesn’t match the Vault'));
   });
 
   test('of the Vault CLI doesn’t get the token for BAO_ADDR', async () => {
@@ -181,6 +181,47 @@ test.each([
   const line = `kv/${to} ${keys} --after 1 --from kv/${from} --from-version 1 --yes`;
   expect(await run(line, { env })).toEqual(ended(code, words));
   expect(world.vault.read(to).data).toEqual({ A: 'kept', ...(code === 0 && { B: 's3cret' }) });
+});
+
+describe('a script', () => {
+  const writeOnly = /^GET.*(?:metadata|subkeys|data)\//;
+
+  /** The input never arrives, so a command that reads it would hang. */
+  const withoutInput = { keepsPipeOpen: true };
+
+  test.each([
+    ['can’t identify the Vault', 'B', /metadata|seal-status/, 'can’t check that this is the Vault'],
+    [
+      'might generate over a value',
+      'B --generate A=hex:64',
+      writeOnly,
+      'can’t check that no value is replaced',
+    ],
+  ])('stops before it reads its input if it %s', async (_what, keys, denied, words) => {
+    const path = newPath({ A: 'kept' });
+    const env = { VAULT_ADDR: await startAgent([[denied, 403]]) };
+    expect(await run(`kv/${path} ${keys} --after 1 --yes`, { env, ...withoutInput })).toEqual(
+      ended(1, words),
+    );
+    expect(world.vault.read(path).data).toEqual({ A: 'kept' });
+  });
+
+  test('stops before it reads its input if the line has no fingerprint', async () => {
+    const env = { VAULT_ADDR: world.vault.url, VAULT_TOKEN: world.vault.rootToken };
+    expect(await runWriteLine(`kv/${newPath()} A --after 0`, { env, ...withoutInput })).toEqual(
+      ended(1, 'fingerprint'),
+    );
+  });
+
+  test.each([
+    ['pipe a value in', { A: 'old' }, 'A --after 1'],
+    ['generate a key at a new path', undefined, 'A --generate B=hex:64 --after 0'],
+  ])('with a write-only token can %s', async (_what, data, words) => {
+    const path = newPath(data);
+    const env = { VAULT_ADDR: await startAgent([[writeOnly, 403]]) };
+    expect(await run(`kv/${path} ${words}`, { env, piped: 's3cret\n' })).toEqual(ended(0, 'Wrote'));
+    expect(world.vault.read(path).data.A).toBe('s3cret');
+  });
 });
 
 test('a receipt is left where OpenBao requires metadata_cas', async () => {

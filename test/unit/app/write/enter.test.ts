@@ -1,5 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startWorld, type World } from '../../../../playground/world.ts';
+import { readWriteArguments } from '../../../../src/app/write/arguments.ts';
+import { fingerprintOf } from '../../../../src/changes/entry/fingerprint.ts';
 import { runWriteLine, type WriteShell } from '../../../support/run-write.ts';
 
 let world: World;
@@ -10,12 +12,17 @@ beforeAll(async () => {
 });
 afterAll(() => world.close());
 
-/** The line has no fingerprint, so a person first agrees to go on without one. */
-async function enter(key: string, { types, ...shell }: Partial<WriteShell>, flags = '') {
+async function enter(key: string, shell: Partial<WriteShell>, flags = '') {
   const path = `entered/p${++serial}`;
-  const { text } = await runWriteLine(`kv/${path} ${key} --after 0${flags}`, {
+  const line = `kv/${path} ${key} --after 0`;
+  const fingerprint = fingerprintOf(readWriteArguments(line.split(' ')).line, {
+    clusterId: (await (await fetch(`${world.vault.url}/v1/sys/seal-status`)).json()).cluster_id,
+    namespace: '',
+    createdTime: () => undefined,
+    uid: () => undefined,
+  });
+  const { text } = await runWriteLine(`${line} --fingerprint ${fingerprint}${flags}`, {
     ...shell,
-    ...(types && { types: ['y', ...types] }),
     env: { VAULT_ADDR: world.vault.url, VAULT_TOKEN: world.vault.rootToken },
   });
   return { text, stored: world.vault.read(path)?.data[key] };

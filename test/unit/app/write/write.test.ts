@@ -231,7 +231,7 @@ describe('the fingerprint', () => {
     expect(await run(line, { types: [] })).toEqual(refused(words));
   });
 
-  test('asks a person, and warns a script, if a part can’t be read', async () => {
+  test('asks a person, and warns a script, if the versions can’t be read', async () => {
     const path = newPath({ A: 'old' });
     const [line, deny] = [await printed(`kv/${path} A --after 1`), /GET.*metadata/];
     expect(await run(line, { deny, types: ['n'] })).toEqual(refused('Continue?'));

@@ -373,7 +373,7 @@ describe('reports a failed detection in one line, and continues', () => {
   test('no kubeconfig', async () => {
     const laptop = await open();
     const { code, text } = await laptop.init(replies(), { env: { KUBECONFIG: '/nowhere' } });
-    expect(text).toContain('no kubeconfig was found. Pass one with --kubeconfig');
+    expect(text).toContain('file not found. Check KUBECONFIG');
     expect(text).toContain(`incomplete. Remaining steps:\n  1. Check that Flux applies ${folder}/app.`);
     expect(code).toBe(1);
     const files = await laptop.files();

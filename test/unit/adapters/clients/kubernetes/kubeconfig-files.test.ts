@@ -25,7 +25,7 @@ function load(...contents: readonly (string | Buffer | undefined)[]) {
     if (content !== undefined) writeFileSync(join(own, `${index}`), content);
     return join(own, `${index}`);
   });
-  return loadKubeConfig({ how: 'kubeconfig', file: files.join(delimiter) });
+  return loadKubeConfig({ how: 'kubeconfig', file: files.join(delimiter) }, false, { HOME: directory });
 }
 
 const entries = (
@@ -108,6 +108,12 @@ test('shows what a failing plugin prints, but keeps it out of the error', async 
 test.each([
   ['once for all waiting requests', {}, 'started\n'],
   ['never if the user has a token', { token: 'own' }, ''],
+  ['never if the user has a token file', { tokenFile: '0' }, ''],
+  [
+    'never if the user has a certificate',
+    { 'client-certificate-data': 'YQ==', 'client-key-data': 'YQ==' },
+    '',
+  ],
 ])('starts a plugin %s', async (_what, user, expected) => {
   const script = `echo started >&2; echo '{"status":{"token":"from-plugin"}}'`;
   const config = loadUser({ ...user, exec: { command: 'sh', args: ['-c', script] } });
@@ -159,10 +165,18 @@ test('reaches kubectl proxy, without TLS and without a user', async () => {
   expect(await headersSentAs(undefined)).toMatchObject({ 'user-agent': ['test'] });
 });
 
-test('refuses plain HTTP to another host', () => {
-  expect(() => load(complete(1).replace('https://127.0.0.1', 'http://api.test'))).toThrow(
+test.each([
+  ['another host', "'http://api.test:1'"],
+  ['another host, with verification turned off', "'http://api.test:1', insecure-skip-tls-verify: true"],
+  ['a proxy', "'http://127.0.0.1:1', proxy-url: 'http://proxy.test'"],
+])('refuses to send a token in plain HTTP to %s', (_what, server) => {
+  expect(() => load(complete(1).replace("'https://127.0.0.1:1'", server))).toThrow(
     'must start with https://',
   );
+});
+
+test('sends a token in plain HTTP to loopback', async () => {
+  expect(await headersSentAs({ token: 'own' })).toMatchObject({ authorization: ['Bearer own'] });
 });
 
 test('impersonates each group with its own header', async () => {

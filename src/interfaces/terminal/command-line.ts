@@ -36,8 +36,6 @@ export interface CliOptions {
   readonly isVerbose: boolean;
   /** Set by `readOwnLoginFlags`, for `--own-login` without a configuration file. */
   readonly ownLogin?: OwnLoginFlags;
-  /** Set by `readOwnLoginFlags`, for `--yes` with a configuration file. That CLI then asks nothing, as in a script. */
-  readonly yes?: boolean;
   /** The command and its arguments. If there are none, the bot starts. */
   readonly words: readonly string[];
 }

@@ -95,7 +95,7 @@ const ownLoginFlagSpecs: readonly FlagSpec[] = [
   },
   {
     name: 'yes',
-    description: 'Ask nothing, and run the plan unless it has a finding. Only --plan answers a finding',
+    description: 'Run the plan without a confirmation. A finding still needs an answer, or --plan',
   },
   {
     name: 'store-address',

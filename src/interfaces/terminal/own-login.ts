@@ -8,21 +8,21 @@ export function worksWithOwnLogin(name: string): boolean {
   return changes.some((each) => name === `secret ${each}`);
 }
 
-/** Takes the flags out of the words. With a configuration file only `--yes` is taken, because `undo` has its own `--own-login`. */
+/**
+ * Takes the flags out of the words. With a configuration file they stay, because `undo` has its own `--own-login`. Only
+ * `--yes` goes: that CLI runs a plan without findings anyway.
+ */
 export function readOwnLoginFlags(
   options: CliOptions,
   env: NodeJS.ProcessEnv,
-): Pick<CliOptions, 'words' | 'ownLogin' | 'yes'> {
+): Pick<CliOptions, 'words' | 'ownLogin'> {
   const { words } = options;
   const end = words.includes('--') ? words.indexOf('--') : words.length;
   const typed = words.slice(0, end);
   const isDefault =
     /^(?:1|true)$/.test(env['CHATELAINE_OWN_LOGIN'] ?? '') && !typed.includes('--no-own-login');
   if (!hasNoConfiguration(options))
-    return {
-      words: [...typed.filter((word) => word !== '--yes'), ...words.slice(end)],
-      yes: typed.includes('--yes'),
-    };
+    return { words: [...typed.filter((word) => word !== '--yes'), ...words.slice(end)] };
   if (!(isDefault || typed.includes('--own-login'))) return { words };
   // `rotate` has a `--no-rollback` of its own.
   const taken = ['--own-login', '--yes', ...(words[1] === 'set' ? ['--no-rollback'] : [])];

@@ -230,7 +230,6 @@ export const situations = {
   },
   mergedSecret: (world: World) => changeSecret(world, { merges: true }),
   formerPath: ({ vault, key }: World) => vault.put(`old/${app}`, { [key]: canary }),
-  youngMount: ({ vault }: World) => vault.store.remove('archive', 'setup'),
   pinnedVersion({ vault, cluster }: World) {
     vault.put(app, { other: canary }, {}, 10);
     cluster.add(

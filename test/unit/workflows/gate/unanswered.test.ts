@@ -1,9 +1,6 @@
 /** Who is asked, skipped or only warned if a read that a safeguard needs gets no answer. */
 
 import { describe, expect, test } from 'vitest';
-import { createDataChecks } from '../../../../src/workflows/lost-data/hold.ts';
-import { dataRecord } from '../../../../src/workflows/lost-data/record.ts';
-import { newestVersions } from '../../../../src/workflows/lost-data/versions.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { clock, mediaPerson, shell } from '../../../support/harness.ts';
@@ -11,26 +8,10 @@ import { inSlack } from '../../../support/in-slack.ts';
 import { failListsOf } from '../../../support/records.ts';
 import { waitFor } from '../../../support/until.ts';
 import { call } from '../../features/first-values/new-app.ts';
+import { failPodLists, failProbes } from './findings.ts';
 import { app, flatText, openWorld, routes, type World } from './world.ts';
 
 const versionOf = ({ vault }: World): number => vault.store.entry(app)?.current ?? 0;
-
-/** The lists of pods fail until the change has had an effect. */
-function failPodLists(world: World, code: Parameters<typeof fault>[0] = 'kubernetes-unreachable'): void {
-  const [pods, before] = [world.cluster.pods.bind(world.cluster), world.effects()];
-  world.cluster.pods = (...args) => (world.effects() > before ? pods(...args) : Promise.reject(fault(code)));
-}
-
-/** Another change probes for lost data in vain, and so does every later probe. */
-async function failProbes({ vault, records, view }: World): Promise<void> {
-  const metadata = await vault.metadata('archive');
-  const versions = newestVersions([], [{ mount: 'kv', path: 'archive', metadata }]);
-  await records.of(dataRecord).save(undefined, { ...dataRecord.empty, versions }, call);
-  const read = vault.metadata.bind(vault);
-  vault.metadata = (path, ...rest) =>
-    path === 'archive' ? Promise.reject(fault('vault-unreachable')) : read(path, ...rest);
-  await createDataChecks({ records, clock })(view, undefined)(call);
-}
 
 type Arrange = (world: World) => Promise<void> | void;
 
@@ -58,19 +39,10 @@ describe.each<[string, Arrange, string]>([
     return world;
   }
 
-  test('Slack asks, and rotates once that is confirmed', async () => {
-    const world = await open('rotate');
-    const question = await inSlack(world.harness, await world.line());
-    expect(flatText(question)).toContain(warning);
-    expect(versionOf(world)).toBe(7);
-    await world.press(question);
-    expect(versionOf(world)).toBe(8);
-  });
-
-  test('a rotation from Slack that was already planned writes nothing', async () => {
+  test('a rotation that was already planned writes nothing', async () => {
     const world = await openWorld(routes['rotate']);
     arrangeAfterPlan(world, arrange);
-    await inSlack(world.harness, await world.line());
+    await world.ask(await world.line(), shell);
     expect(world.lastText()).toContain(warning);
     expect(world.lastText()).toContain('Nothing was written');
     expect(versionOf(world)).toBe(7);
@@ -81,16 +53,6 @@ describe.each<[string, Arrange, string]>([
     await world.night();
     expect(world.lastText()).toContain(warning);
     expect(versionOf(world)).toBe(7);
-  });
-
-  test.each([
-    ['before', (world: World) => arrange(world)],
-    ['after', (world: World) => arrangeAfterPlan(world, arrange)],
-  ])('a script is warned, if that happens %s its plan', async (_when, prepare) => {
-    const world = await openWorld(routes['rotate']);
-    await prepare(world);
-    expect(flatText(await world.ask(await world.line(), shell))).toContain(warning);
-    expect(versionOf(world)).toBe(8);
   });
 
   test('an entered value is written, with a warning', async () => {

@@ -3,13 +3,15 @@
 import { onTestFinished, vi } from 'vitest';
 import type { Card } from '../../../../src/core/cards/card.ts';
 import { SecretValue } from '../../../../src/core/secret-value.ts';
+import { permissionNames } from '../../../../src/engine/permissions/permissions.ts';
 import { dataRecord } from '../../../../src/workflows/lost-data/record.ts';
 import { startDueRotations } from '../../../../src/workflows/rotation/schedule/schedule.ts';
 import { externalSecret, objectName, reads, workload } from '../../../support/fake-cluster.ts';
 import { FakeIssuers } from '../../../support/fake-issuers.ts';
+import { FakeLogins } from '../../../support/fake-logins.ts';
 import { FakeWorker } from '../../../support/fake-worker.ts';
 import { openGitHarness, readByName } from '../../../support/git-harness.ts';
-import { canary, nightContext, shownText } from '../../../support/harness.ts';
+import { canary, grant, nightContext, shownText } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 import { lostAt, openLoss } from '../../../support/lost-data.ts';
 import { failListsOf, recordsIn } from '../../../support/records.ts';
@@ -26,6 +28,8 @@ export interface Route {
   /** What happens between the plan and the effect. */
   readonly waits?: 'page' | 'paste' | 'merge';
   readonly worker?: 'plain' | 'issue' | 'apply';
+  /** The paths whose key has a check of the same login. */
+  readonly logins?: readonly string[];
   readonly secret?: object;
   readonly first?: string;
 }
@@ -105,9 +109,14 @@ export async function openWorld(route: Route, key = 'SESSION_SECRET') {
     const entry = issuers.entries.find(({ method }) => method === route.worker);
     worker.issuers = Object.assign(issuers, { entries: [{ ...entry, path: app, secretKey: key }] });
   }
-  const harness = openGitHarness({ page: route.waits === 'page', worker, approval: 'second-person' });
+  const login = { type: 'postgres', url: 'postgres://db.media:5432', user: 'plex', isExternal: false, key };
+  const checker = Object.assign(new FakeLogins(), { checks: route.logins?.map((path) => ({ ...login, path })) });
+  if (route.logins) worker.logins = checker;
+  const grants = [grant(3, 'agent', permissionNames, ['*'])];
+  const harness = openGitHarness({ page: route.waits === 'page', worker, approval: 'second-person', grants });
   onTestFinished(() => harness.operations.close());
   const { vault, cluster, gitHost } = harness;
+  checker.vault = vault;
   const manifest = readByName
     .replaceAll('jellyfin', 'plex')
     .replaceAll('api-key', route.key === 'proposed' ? 'earlier' : key);
@@ -126,6 +135,7 @@ export async function openWorld(route: Route, key = 'SESSION_SECRET') {
   }
   const lineOf = (text: string) => `secret ${text.replace('KEY', key)}`;
   if (route.first) await harness.ask(lineOf(route.first));
+  let nights = 0;
   const effects = () =>
     [
       vault.writes.filter((each) => !each.startsWith('annotate')),
@@ -147,7 +157,7 @@ export async function openWorld(route: Route, key = 'SESSION_SECRET') {
       return `${line} --provide ${String(actions.find(({ command }) => command.args.provide).command.args.provide)}`;
     },
     night: () =>
-      startDueRotations(nightContext(harness), [
+      startDueRotations(nightContext(harness, nights++), [
         { path: app, key, names: [app], days: 30, last: '', due: '' },
       ]),
     press: ({ actions }: Card) => inSlack(harness, actions.find(({ confirms }) => confirms).command.line),
@@ -165,7 +175,7 @@ export function flatText(card: Card | undefined): string {
   return card === undefined ? '' : shownText(card).replace(/\s+/g, ' ');
 }
 
-function changeSecret({ cluster }: World, change: object): void {
+export function changeSecret({ cluster }: World, change: object): void {
   cluster.add({ ...cluster.externalSecret(objectName(app)), ...change });
 }
 
@@ -187,7 +197,7 @@ export const situations = {
       vi.spyOn(harness.gitHost, 'proposal').mockImplementation((number) => proposer.gitHost.proposal(number));
   },
   lostData: ({ harness }: World) => openLoss(harness),
-  unreadableLosses: ({ leases }: World) => failListsOf(leases, dataRecord),
+  unreadableLosses: ({ leases }: World) => failListsOf(leases, dataRecord, 'kubernetes-unreachable'),
   lastCopy: (world: World) => changeSecret(world, { syncedResourceVersion: '1-abc' }),
   lastCopyInPods(world: World) {
     addSecond(world, {});

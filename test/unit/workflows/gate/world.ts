@@ -110,7 +110,9 @@ export async function openWorld(route: Route, key = 'SESSION_SECRET') {
     worker.issuers = Object.assign(issuers, { entries: [{ ...entry, path: app, secretKey: key }] });
   }
   const login = { type: 'postgres', url: 'postgres://db.media:5432', user: 'plex', isExternal: false, key };
-  const checker = Object.assign(new FakeLogins(), { checks: route.logins?.map((path) => ({ ...login, path })) });
+  const checker = Object.assign(new FakeLogins(), {
+    checks: route.logins?.map((path) => ({ ...login, path })),
+  });
   if (route.logins) worker.logins = checker;
   const grants = [grant(3, 'agent', permissionNames, ['*'])];
   const harness = openGitHarness({ page: route.waits === 'page', worker, approval: 'second-person', grants });

@@ -16,7 +16,7 @@ export function doctorCard(found: readonly Finding[], all: boolean, showsDetails
   const problems = [...errors, ...warnings, ...notRun];
   const rest = [...manual.flatMap(linesOf), ...(all ? passed.flatMap(linesOf) : passedLines(passed))];
   return {
-    state: stateOf(problems[0]),
+    state: stateOf(problems),
     title: titleOf(errors.length, warnings.length, notRun.length),
     lines: [
       ...[...problems, ...of('note')].flatMap(linesOf),
@@ -26,16 +26,11 @@ export function doctorCard(found: readonly Finding[], all: boolean, showsDetails
   };
 }
 
-/** A check that hasn't run isn't a warning, so that it doesn't change the exit code. */
-function stateOf(worst: Finding | undefined): Card['state'] {
-  const states = {
-    error: 'failure',
-    warning: 'warning',
-    unknown: 'info',
-    note: 'success',
-    ok: 'success',
-  } as const;
-  return states[worst?.state ?? 'ok'];
+/** A check that couldn't run may hide an error, so it counts as a warning, unless the bot was denied the permission. */
+function stateOf(problems: readonly Finding[]): Card['state'] {
+  if (problems.length === 0) return 'success';
+  if (problems.some(({ state }) => state === 'error')) return 'failure';
+  return problems.every(({ isDenied }) => isDenied) ? 'info' : 'warning';
 }
 
 function titleOf(errors: number, warnings: number, notRun: number): string {

@@ -3,7 +3,13 @@
 import { type Call, within } from '../../../src/core/async/call.ts';
 import { untilAborted } from '../../../src/core/async/promises.ts';
 import { describeUnknown, isKnownError } from '../../../src/core/errors.ts';
-import { areas, type DoctorCheck, type Finding, findingsFor } from '../../../src/core/ports/doctor.ts';
+import {
+  areas,
+  causedBy,
+  type DoctorCheck,
+  type Finding,
+  findingsFor,
+} from '../../../src/core/ports/doctor.ts';
 
 /** The timeout of each check. The slowest case is a server that accepts connections but never responds. */
 const defaultTimeoutMs = 30_000;
@@ -30,6 +36,6 @@ async function runCheck(check: DoctorCheck, call: Call, timeoutMs: number): Prom
     );
   } catch (error) {
     const why = isKnownError(error) ? error.message : describeUnknown(error);
-    return [findingsFor(area).notRun('the check couldn’t be completed', why)];
+    return [causedBy([error], findingsFor(area).notRun('the check couldn’t be completed', why))];
   }
 }

@@ -6,7 +6,7 @@ import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Text } from '../../core/cards/card.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import { isActiveService } from '../../core/names/vault-address.ts';
-import { type DoctorCheck, type Finding, findingsFor, listSome } from '../../core/ports/doctor.ts';
+import { causedBy, type DoctorCheck, type Finding, findingsFor, listSome } from '../../core/ports/doctor.ts';
 import type { SyncFailure } from '../../core/ports/secret-sync.ts';
 import {
   describeSyncImpact,
@@ -81,7 +81,7 @@ async function inspectServices(
   const routes = await findUnreadyRoutes(api, urls, call);
   if (routes === undefined)
     return [
-      findings.unknown(
+      findings.notRun(
         'whether the stores’ Services route to Vault pods that aren’t ready',
         'the Services couldn’t be listed',
         serviceAdvice,
@@ -137,7 +137,9 @@ async function inspectFailures(
         findings.ok(`${name} is waiting for its value`, 'its pull request is merged'),
       ),
     ];
-  }).recover((error) => [findings.notRun('which ExternalSecrets are failing', error.problem, error.next)]);
+  }).recover((error) => [
+    causedBy([error], findings.notRun('which ExternalSecrets are failing', error.problem, error.next)),
+  ]);
 }
 
 /**

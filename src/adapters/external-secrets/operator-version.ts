@@ -2,7 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
-import { type Finding, findingsFor } from '../../core/ports/doctor.ts';
+import { causedBy, type Finding, findingsFor } from '../../core/ports/doctor.ts';
 import { isOlder } from '../../core/versions.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import { imageVersions, listOperatorImages } from '../clients/kubernetes/operator-images.ts';
@@ -18,7 +18,7 @@ const advice = 'Check your version: CVE-2026-22822 affects 0.20.2 and later, and
 export async function inspectOperatorVersion(api: KubernetesApi, call: Call): Promise<readonly Finding[]> {
   return attempt(call, async () =>
     checkOperatorImages(await listOperatorImages(api, 'External Secrets', labelSelector, call)),
-  ).recover((error) => [findings.notRun(question, error.problem, advice)]);
+  ).recover((error) => [causedBy([error], findings.notRun(question, error.problem, advice))]);
 }
 
 export function checkOperatorImages(images: readonly string[]): readonly Finding[] {

@@ -25,7 +25,7 @@ import { type Adapters, createDoctorChecks } from './checks.ts';
 
 /**
  * Checks the installation from a terminal. To work on a broken installation, it waits for no cache and accepts an
- * invalid configuration. Returns the exit code: 1 for errors, 3 for warnings only.
+ * invalid configuration. Returns the exit code: 1 for errors, 3 for warnings or checks that couldn't run.
  *
  * The user needs no grant (a permission in the configuration): no grants exist before the first start, and anyone who
  * can read the configuration and its credentials could run the same checks by hand.

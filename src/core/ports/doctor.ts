@@ -2,7 +2,7 @@
 
 import type { Call } from '../async/call.ts';
 import { plainText, type Text } from '../cards/card.ts';
-import type { ChatelaineError } from '../errors.ts';
+import { type ChatelaineError, isKnownError } from '../errors.ts';
 
 /** Checks one part of the installation. */
 export interface DoctorCheck {
@@ -44,6 +44,8 @@ export interface Finding {
   readonly state: 'ok' | 'warning' | 'error' | 'unknown' | 'note';
   /** Set for an unknown that the bot can normally check. Until it has, the installation may not work. */
   readonly isNotRun?: true;
+  /** Set if it didn't run for lack of a permission. An admin may have withheld that on purpose, so it is no warning. */
+  readonly isDenied?: true;
   /** A self-contained statement, such as "the bot may read values in Vault". Never contains a secret value. */
   readonly what: string;
   /** For example "kv/data/media/jellyfin: create, patch, read". Never contains a secret value. */
@@ -82,9 +84,17 @@ export function findingsFor(area: Area): Findings {
     warning: make('warning'),
     error: make('error'),
     unknown: make('unknown'),
-    fromError: (state, { problem, activity, next }) =>
-      (state === 'error' ? make(state) : notRun)(problem, `this happened while ${activity}`, next),
+    fromError(state, error) {
+      const given = [error.problem, `this happened while ${error.activity}`, error.next] as const;
+      return state === 'error' ? make(state)(...given) : causedBy([error], notRun(...given));
+    },
   };
+}
+
+/** Marks a check that didn't run as denied, if all the errors that stopped it are denials. */
+export function causedBy(errors: readonly unknown[], notRun: Finding): Finding {
+  const isDenied = errors.every((error) => isKnownError(error, 'kubernetes-denied', 'vault-denied'));
+  return isDenied ? { ...notRun, isDenied } : notRun;
 }
 
 /**

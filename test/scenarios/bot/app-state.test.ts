@@ -250,7 +250,7 @@ test('a crash is counted, but is no item', async () => {
   await write('crash', { SESSION_SECRET: 'first' });
   putWorkload('crash', ['SESSION_SECRET']);
   await expect.poll(textOf('todo crash'), soon).toContain('Deployment crash/shop is failing');
-  expect(await textOf('todo crash')()).toContain('No open items');
+  expect(await textOf('todo crash')()).toContain('Found no open items');
   await remove('crash');
 });
 

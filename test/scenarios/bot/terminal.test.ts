@@ -92,6 +92,20 @@ describe.concurrent('exit codes and output', () => {
     expect(err).toContain('"command":"secret list"');
   });
 
+  test.for([
+    [0, 'a healthy installation', {}],
+    [0, 'a healthy installation with the worker', { worker: true }],
+    [3, 'a Vault with a known vulnerability', {}, '2.7.0'],
+  ])('doctor exits with %i for %s', async ([expected, , options, version], { onTestFinished }) => {
+    const own = await openShell(options);
+    onTestFinished(() => own.close());
+    // This one fails on purpose.
+    own.world.kubernetes.remove('ExternalSecret', 'home', 'mealie');
+    if (version) own.world.vault.upgrade({ product: 'openbao', version });
+    const { code, out } = await own.run(['doctor']);
+    expect(code, out).toBe(expected);
+  });
+
   test('doctor reports a broken installation', async () => {
     const over = { grants: [], groups: {}, alerts: undefined, recovery: {} };
     const { code, out } = await run('doctor', { over });

@@ -50,6 +50,17 @@ const forbidden = fault('kubernetes-denied', 'listing pods is forbidden');
 
 const failingSonarr = [{ kind: 'Deployment', name: 'media/sonarr', state: 'failing' }];
 
+test.each([
+  ['secret todo media', backingOff, true],
+  ['secret todo media', crashed, false],
+  ['secret todo media --kind leaked', backingOff, false],
+])('%s --exit-code, case %#, fails only while an app crashes', async (line, state, fails) => {
+  const answer = await report(withApp(state()), line);
+  expect(answer.result.todo).toEqual([]);
+  expect(isFailing(answer)).toBe(fails);
+  expect(exitCodeOf(answer)).toBe(0);
+});
+
 describe('secret status', () => {
   test.each([
     ['while it backs off', backingOff],

@@ -1,4 +1,5 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { isFailing } from '../../../../src/interfaces/terminal/exit-code-flag.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { admin, type Harness, mediaPerson, openHarness } from '../../../support/harness.ts';
 import { openLoss } from '../../../support/lost-data.ts';
@@ -40,16 +41,18 @@ describe.each([
   ['nodes-down', (harness) => seal(harness, 1), /vault-1 is sealed/, []],
   ['certificate-expiring', expireCertificate, /certificate expires soon/, []],
 ])('during the outage %s', (code, begin, words, others) => {
-  test('the to-do list names it, and keeps the colour and the facts that decide its exit code', async () => {
+  test('the to-do list names it, and fails with --exit-code unless Vault’s certificate only expires soon', async () => {
     const harness = open();
     await begin(harness);
     const card = await harness.ask('secret todo');
     expect(card.title).toMatch(words);
-    expect(card.state).toBe('info');
     expect(card.actions.map(({ label }) => label)).toContain('Vault status');
     const result = (await harness.run(harness.read('secret todo'))).facts();
     expect(result).toMatchObject({ todo: [], outages: [{ code }] });
     expect(result.unchecked ?? []).toEqual([]);
+    expect(isFailing({ ...card, result: { ...result, command: 'secret todo' } })).toBe(
+      code !== 'certificate-expiring',
+    );
   });
 
   test(`${['Home', ...others].join(', ')} and no other view name it`, async () => {

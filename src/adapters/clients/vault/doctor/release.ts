@@ -12,8 +12,6 @@ interface Advisory {
   /** The first release without it, and the earlier release lines that got the fix. */
   readonly fixedIn: string;
   readonly backports: readonly string[];
-  /** A later advisory is a note, because a warning would change the exit code for an installation that has passed. */
-  readonly state: 'warning' | 'note';
 }
 
 const names: Readonly<Record<VaultProduct, string>> = { openbao: 'OpenBao', hashicorp: 'Vault' };
@@ -21,12 +19,10 @@ const names: Readonly<Record<VaultProduct, string>> = { openbao: 'OpenBao', hash
 /** For each product, recent advisories that matter to any installation, oldest first. */
 const advisories: Readonly<Record<VaultProduct, readonly Advisory[]>> = {
   openbao: [
-    { id: 'GHSA-rh46-vc3j-w2w3', fixedIn: '2.6.2', backports: [], state: 'warning' },
-    { id: 'CVE-2026-115356', fixedIn: '2.7.1', backports: ['2.6.4'], state: 'note' },
+    { id: 'GHSA-rh46-vc3j-w2w3', fixedIn: '2.6.2', backports: [] },
+    { id: 'CVE-2026-115356', fixedIn: '2.7.1', backports: ['2.6.4'] },
   ],
-  hashicorp: [
-    { id: 'CVE-2026-3605', fixedIn: '2.0.0', backports: ['1.21.5', '1.20.10', '1.19.16'], state: 'warning' },
-  ],
+  hashicorp: [{ id: 'CVE-2026-3605', fixedIn: '2.0.0', backports: ['1.21.5', '1.20.10', '1.19.16'] }],
 };
 
 /**
@@ -53,9 +49,9 @@ export function checkRelease(replicas: readonly Replica[]): readonly Finding[] {
   for (const advisory of advisories[product]) {
     const affected = known.filter((version) => isAffected(version, advisory));
     if (affected.length === 0) continue;
-    const { id, fixedIn, state } = advisory;
+    const { id, fixedIn } = advisory;
     const what = `${name} ${listSome(affected)} has known vulnerabilities`;
-    return [findings[state](what, `including ${id}, fixed in ${fixedIn}`, 'Upgrade to the latest release.')];
+    return [findings.warning(what, `including ${id}, fixed in ${fixedIn}`, 'Upgrade to the latest release.')];
   }
   const ids = advisories[product].map(({ id }) => id).join(' or ');
   return [findings.ok(`${name} isn’t affected by ${ids}`, listSome(known))];

@@ -3,7 +3,7 @@
 import type { Call } from '../../../../core/async/call.ts';
 import { shell } from '../../../../core/cards/shell-command.ts';
 import { isKnownError } from '../../../../core/errors.ts';
-import { beyondLimit, type Finding, findingsFor, listSome } from '../../../../core/ports/doctor.ts';
+import { beyondLimit, causedBy, type Finding, findingsFor, listSome } from '../../../../core/ports/doctor.ts';
 import { isExpiringSoon, type SecretMetadata, undeleteCommand } from '../../../../core/ports/vault.ts';
 import { count } from '../../../../core/text.ts';
 import { getMetadata, type Kv } from '../read.ts';
@@ -23,12 +23,14 @@ export async function inspectPaths(
   { paths, awaited = [], metadataOnly = [] }: VaultReads,
   call: Call,
 ): Promise<readonly Finding[]> {
+  const errors: unknown[] = [];
   const read = await Promise.all(
     paths.slice(0, maxPathsToRead).map(async (path) => {
       const metadata = await getMetadata(kv, path, call).catch((error: unknown) => {
         if (isKnownError(error, 'vault-missing')) return undefined;
-        if (isKnownError(error)) return 'unseen' as const;
-        throw error;
+        if (!isKnownError(error)) throw error;
+        errors.push(error);
+        return 'unseen' as const;
       });
       return { path, where: `${kv.mount}/${path}`, metadata };
     }),
@@ -50,9 +52,12 @@ export async function inspectPaths(
     ...(unseen.length === 0
       ? []
       : [
-          findings.notRun(
-            'whether every path has a value',
-            `couldn’t read the metadata of ${listSome(unseen)}`,
+          causedBy(
+            errors,
+            findings.notRun(
+              'whether every path has a value',
+              `couldn’t read the metadata of ${listSome(unseen)}`,
+            ),
           ),
         ]),
     ...beyondLimit('Vault', 'paths in the check for missing values', paths.length, maxPathsToRead),

@@ -83,8 +83,23 @@ describe('vault doctor', () => {
     [
       'a check that hasn’t run',
       [unknown, { ...unknown, isNotRun: true }, ...good],
+      'warning',
+      'Can’t tell yet whether this installation works: 1 check had no result',
+    ],
+    [
+      'a check that was denied',
+      [kubernetes.fromError('unknown', fault('kubernetes-denied')), ...good],
       'info',
       'Can’t tell yet whether this installation works: 1 check had no result',
+    ],
+    [
+      'a denied check beside one that failed',
+      [
+        kubernetes.fromError('unknown', fault('kubernetes-denied')),
+        kubernetes.fromError('unknown', fault('kubernetes-unreachable')),
+      ],
+      'warning',
+      'Can’t tell yet whether this installation works: 2 checks had no result',
     ],
   ])('reflects %s in the title', async (_what, found, state, title) => {
     const card = await openHarness({ inspectors: [finding(...found)] }).ask('vault doctor');
@@ -147,6 +162,7 @@ describe('inspecting', () => {
         what: 'the check couldn’t be completed',
         evidence: 'asking Vault: no right',
         isNotRun: true,
+        isDenied: true,
       },
     ]);
   });

@@ -351,7 +351,7 @@ test('says which paths it couldn’t read, and how many it left out', async () =
   await setPolicy(requiredPolicy.replace('"read", "list"', '"list"'));
   const found = await inspect(Array.from({ length: 201 }, (_, index) => `app/${index}` as VaultPath));
   expect(found.filter(({ isNotRun }) => isNotRun)).toMatchObject([
-    { what: 'whether every path has a value' },
+    { what: 'whether every path has a value', isDenied: true },
   ]);
   expect(found.flatMap(({ what }) => /^\d+ of 201/.exec(what) ?? [])).toEqual(['1 of 201', '151 of 201']);
 });

@@ -6,9 +6,9 @@ import { checkRelease } from '../../../../../../src/adapters/clients/vault/docto
 it.for([
   ['openbao', '2.4.4', 'warning'],
   ['openbao', '2.6.1', 'warning'],
-  ['openbao', '2.6.2', 'note'],
+  ['openbao', '2.6.2', 'warning'],
   ['openbao', '2.6.4', 'ok'],
-  ['openbao', '2.7.0', 'note'],
+  ['openbao', '2.7.0', 'warning'],
   ['openbao', '2.7.1', 'ok'],
   ['openbao', '2.10.0', 'ok'],
   ['hashicorp', '1.21.4', 'warning'],

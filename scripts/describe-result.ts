@@ -101,7 +101,7 @@ Three commands can return a non-zero exit code even though their outcome is \`an
 
 - \`vault status\` exits with 1 if Vault is unavailable.
 - \`secret status\` exits with 1 if a workload is failing. If a [deleted ExternalSecret](removing-secrets.md#paths-that-nothing-reads) may still be needed, its outcome is \`failed\`.
-- \`doctor\` exits with 1 if it finds an error, and with 3 if it finds only warnings.
+- \`doctor\` exits with 1 if it finds an error, and otherwise with 3 if it finds a warning, or a check had no result.
 
 If a workload only has an old value, \`secret status\` exits with 0 by default. To detect old values, check \`result.upToDate\`.
 

@@ -11,7 +11,7 @@ import {
   newestVersion,
 } from '../../../src/changes/holders/newest-value.ts';
 import { findLosses, lossOf } from '../../../src/changes/lost/find.ts';
-import { findRemovedKeys } from '../../../src/changes/lost/removed-keys.ts';
+import { findRemovedKeys, isDismissed, recordedAmong } from '../../../src/changes/lost/removed-keys.ts';
 import {
   describeLastCopy,
   describeSkipped,
@@ -36,6 +36,7 @@ import {
 import { describeUnsupportedKeys } from '../../../src/core/reasons/unsupported-names.ts';
 import type { ResultEntry } from '../../../src/core/result/schema.ts';
 import { describeDuration } from '../../../src/core/time.ts';
+import { uniqueBy } from '../../../src/core/unique-by.ts';
 import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { historyOf } from '../../../src/keys/metadata/history.ts';
@@ -136,7 +137,7 @@ export async function readPath(
       doubts: await findLastingDoubts(context, { target: secret.name, path, metadata, existing: leaves }),
       missing,
       topKeys: [...tree.keys()],
-      ...(loss ? { lost: loss } : await readRemoval(context, secret, { path, metadata })),
+      ...(loss ? { lost: loss } : await readRemoval(context, secret, { path, metadata }, leaves)),
       known: true,
       facts: {
         mount: vault.mount,
@@ -208,16 +209,20 @@ async function readLoss(
   }
 }
 
-/** Only an encryption key changes the result. The workloads that still have another key are outdated anyway. */
+/** An ordinary key only changes the result after a delivery without it. Until then, its workloads are outdated anyway. */
 async function readRemoval(
   context: CommandContext,
   { target }: Secret,
   used: { readonly path: VaultPath; readonly metadata: SecretMetadata },
+  existing: readonly KeyName[],
 ): Promise<Pick<PathStatus, 'lost' | 'removed' | 'needsOldValue'>> {
-  const all = await findRemovedKeys(context, used, [target]);
+  const recorded = recordedAmong(context, used, [target], existing).filter(
+    (each) => !isDismissed(each, used.metadata),
+  );
+  const all = uniqueBy([...(await findRemovedKeys(context, used, [target])), ...recorded], ({ key }) => key);
   const lines = await removedKeyLines(context, all, used.metadata);
   const keys = all.map(({ key }) => key);
-  return all.some(({ protectsData }) => protectsData)
+  return recorded.length > 0 || all.some(({ protectsData }) => protectsData)
     ? { lost: { isCertain: true, lines } }
     : { removed: lines, needsOldValue: unprotectedKeys(target, used.path, keys).length > 0 };
 }

@@ -78,6 +78,8 @@ export interface WorkFinding
   readonly dueKeys?: readonly string[];
   /** Set if the key already has another value in Vault. */
   readonly isReplaced?: boolean;
+  /** Set if the removed key is a marked or suspected encryption key. */
+  readonly protectsData?: boolean;
   /** Set if the removed value was reported as leaked. */
   readonly hasLeaked?: boolean;
   /** Set if a version has leaked whose keys couldn't be listed. */

@@ -1,7 +1,7 @@
 /** The kinds of item on the to-do list, most urgent first. A new kind is one row here. */
 
 import { formatWorkload } from '../../changes/delivery/state.ts';
-import { describeLastCopy } from '../../changes/lost/wording.ts';
+import { describeAcceptance, describeLastCopy } from '../../changes/lost/wording.ts';
 import { reasonsOf } from '../../changes/verdict/inventory-cards.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import { sentence, type Text } from '../../core/cards/card.ts';
@@ -15,9 +15,9 @@ import {
   findFailingSync,
   findLeakedKeys,
   findLeakedVersionsToDelete,
-  findLostEncryptionKeys,
   findOverdueKeys,
   findPaused,
+  findRemovals,
   findUndelivered,
   findUndoneKeys,
   findUnmetNeeds,
@@ -83,11 +83,11 @@ const rows = {
     describe: (what, item) => `${what} can’t be synced. ${sentence(describeFailedSync(item))}`,
   },
   'key-removed': {
-    label: 'encryption key removed',
+    label: 'key removed',
     isWarning: true,
-    find: findLostEncryptionKeys,
-    describe: (what, { hasLeaked }) =>
-      `A write outside Chatelaine removed the encryption key ${what}. Copy it back before the app restarts.${hasLeaked ? ' It has leaked, so you still have to replace it.' : ''} If you meant to remove it, run a sync.`,
+    find: findRemovals,
+    describe: (what, { hasLeaked, protectsData = false }) =>
+      `A write outside Chatelaine removed ${protectsData ? 'the encryption key ' : ''}${what}. Copy it back, because the app loses it when it restarts.${hasLeaked ? ' It has leaked, so you still have to replace it.' : ''} If you meant to remove it, ${describeAcceptance(protectsData)}.`,
   },
   'key-missing': {
     label: 'key missing',

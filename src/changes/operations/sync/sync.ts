@@ -72,7 +72,11 @@ export const sync = defineOperation({
   watch: { ...afterDelivery.watch, findChange },
   steps: [
     { name: 'prepare', run: prepareClusters },
-    { name: 'sync', run: (context) => testEntered(context).then(() => syncAndTest(context)) },
+    {
+      name: 'sync',
+      run: (context) =>
+        testEntered(context).then(() => syncAndTest(context, undefined, { acceptsRemovals: true })),
+    },
     { name: 'restart', run: (context) => restartAndTest(context, undefined, restartAfterReloader) },
     { name: 'prove', run: (context) => recordDelivery(context).then(() => noteWayBack(context)) },
   ],

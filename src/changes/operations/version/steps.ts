@@ -84,9 +84,9 @@ export function writeVersion(
 }
 
 /** Each login check runs as soon as its server should have the value: before the sync, after it, or after a restart. */
-export async function syncAndTest(context: StepContext<DeliveryState>, written?: VaultWrite): Promise<void> {
+export async function syncAndTest(...[context, ...rest]: Parameters<typeof syncFirstCluster>): Promise<void> {
   await testBeforeSync(context);
-  await syncFirstCluster(context, written);
+  await syncFirstCluster(context, ...rest);
   await testBeforeRestarts(context);
 }
 

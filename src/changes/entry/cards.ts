@@ -69,5 +69,10 @@ export function stoppedWaitCard(
     return { state: 'info', title: `Cancelled the request for ${target}`, lines: [fault.state], actions };
   if (entry === undefined || entry.seen.length === 0 || entry.evidence !== undefined) return undefined;
   const title = `The new version for ${target} wasn’t confirmed`;
-  return { state: 'failure', title, lines: errorLines(fault), actions };
+  return {
+    state: fault.code === 'deadline-passed' ? 'warning' : 'failure',
+    title,
+    lines: errorLines(fault),
+    actions,
+  };
 }

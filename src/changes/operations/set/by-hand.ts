@@ -1,14 +1,11 @@
 /** The operation that delivers a version that a person writes with the Vault CLI. */
 
 import { decisionCall } from '../../../core/async/decision.ts';
-import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { renderShellCommand } from '../../../core/cards/shell-command.ts';
 import { ChatelaineError } from '../../../core/errors.ts';
 import { formatObjectName, namespaceOf } from '../../../core/names/names.ts';
 import { defineOperation, type StepContext } from '../../../engine/operation.ts';
-import { findUnreplacedLeaks } from '../../../keys/state/leaks-in-use.ts';
-import { setupOf } from '../../../keys/state/read.ts';
 import { timeToVerifyMs } from '../../delivery/inventory.ts';
 import { recordDatabaseBaselines } from '../../delivery/steps/await-databases.ts';
 import { keysQuestion, undoQuestion } from '../../entry/cards.ts';
@@ -63,7 +60,7 @@ async function wait(context: StepContext<SetByHandState>): Promise<void> {
   if (isWriteFinished(write)) return;
   const isUndo = restores !== undefined;
   const keys = isUndo ? [] : properties.map(({ name }) => name);
-  const evidence = await awaitCommand(context, {
+  await awaitCommand(context, {
     kind: isUndo ? 'undo' : 'entry',
     question: isUndo ? undoQuestion : keysQuestion(keys),
     targets: readers.map(formatObjectName),
@@ -77,7 +74,6 @@ async function wait(context: StepContext<SetByHandState>): Promise<void> {
     refresh: () => warnOfLateLeak(context),
     databaseBaselines: () => renewDatabaseBaselines(context),
   });
-  if (evidence === 'none' && !isUndo) await keepLeaksOpen(context);
   for (const { version } of context.state.entry?.seen ?? []) await saveWrite(context, version);
 }
 
@@ -93,16 +89,6 @@ async function renew(context: StepContext<SetByHandState>, before: number): Prom
   const line = { writes: [{ path, after: before, keys }], request: context.id };
   const command = await writeCommand(context, line, await context.passGate());
   await context.save({ before, command: renderShellCommand(command) });
-}
-
-/** The version may have changed another key, and still hold the leaked value. */
-async function keepLeaksOpen(context: StepContext<SetByHandState>): Promise<void> {
-  const { clock, call, vault, state } = context;
-  const metadata = await retryWhileUnavailable(clock, call, () => vault.metadata(state.path, call));
-  const isLeaked = findUnreplacedLeaks(setupOf(context, state.path), metadata).some(({ key }) =>
-    state.properties.some(({ name }) => name === key),
-  );
-  if (isLeaked) context.update({ keepsLeak: true, leakedVersions: undefined });
 }
 
 /** The person has written with their own login, so a new reader outside the grant doesn't stop the delivery to the others. */

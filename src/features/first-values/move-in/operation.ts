@@ -198,6 +198,7 @@ async function planDelivery(context: Context): Promise<void> {
     [...all.map((each) => each.target), ...paths.flatMap((path) => context.secretSync.readersOf(path))],
     formatObjectName,
   );
+  // Only a stored journal has a copy that nobody confirmed.
   if (context.state.entry?.evidence === 'none') {
     if (!readers.every((each) => namesEveryKey(each, paths))) return rememberUndelivered(context);
     await context.reply(

@@ -1,7 +1,7 @@
 /** Waits until a person has written the entered values with the Vault CLI. */
 
 import { recordRolloutBaselines } from '../../../changes/delivery/steps/prepare.ts';
-import { keysQuestion, noReceiptWarning } from '../../../changes/entry/cards.ts';
+import { keysQuestion } from '../../../changes/entry/cards.ts';
 import { type DeliveredTo, withNewReaders } from '../../../changes/entry/new-readers.ts';
 import { type AwaitedWrite, keysInVault } from '../../../changes/entry/new-versions.ts';
 import { awaitCommand } from '../../../changes/entry/wait.ts';
@@ -34,7 +34,7 @@ export async function awaitEnteredValues(context: Context, keysPatch: KeysPatch)
   const { clock, call, vault, state } = context;
   const { byHand } = state;
   if (byHand === undefined || byHand.hasWritten) return;
-  const evidence = await awaitCommand(context, {
+  await awaitCommand(context, {
     kind: 'entry',
     question: keysQuestion(enteredWrites(state).flatMap(({ keys }) => keys)),
     targets: [state.target],
@@ -51,7 +51,6 @@ export async function awaitEnteredValues(context: Context, keysPatch: KeysPatch)
         'Chatelaine generated nothing.',
       ),
   });
-  if (evidence === 'none') context.update({ warnings: [...state.warnings, noReceiptWarning] });
   context.permissions.require(context.actor, 'set', { namespace: namespaceOf(state.target) });
   const paths: PathWrite[] = [];
   for (const each of context.state.paths)

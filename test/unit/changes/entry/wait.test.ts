@@ -165,10 +165,9 @@ test('a version that a freeze stops is on the to-do list', async () => {
   expect(await todo(harness)).toContain('the delivery of v8');
 });
 
-describe.each([
-  ['a script', set, shell],
-  ['an undo', `secret undo ${path}`, admin],
-])('%s', (_what, line, actor) => {
+describe('an undo', () => {
+  const [line, actor] = [`secret undo ${path}`, admin];
+
   test('needs no answer', async () => {
     const harness = open();
     const { result } = await request(harness, line, actor);
@@ -186,17 +185,41 @@ describe.each([
   });
 });
 
-test.each([true, false])('a script only closes a leak with a receipt (%s)', async (hasReceipt) => {
-  const harness = await openLeaked();
-  const { result } = await request(harness, `${set} smtp`, shell);
-  write(harness, { 'api-key': 'new', smtp: 'new' });
-  if (hasReceipt) leaveReceipt(harness, path);
-  expect(wordsOf(await result).includes('stays on the to-do list')).toBe(!hasReceipt);
-  const steps = (await leaks(harness)).map(({ next }) => next);
-  expect(
-    steps.some((next) => next === 'set' || next === 'inspect'),
-    steps.join(),
-  ).toBe(!hasReceipt);
+describe('a terminal’s request', () => {
+  test('asks about a version without a receipt, and continues after a Yes', async () => {
+    const harness = open();
+    const { press, result } = await request(harness, set, shell);
+    write(harness);
+    await press('Yes');
+    expect((await result).state).toBe('success');
+  });
+
+  test('exits with 3 if nobody answers, and neither delivers nor closes a leak', async () => {
+    const harness = await openLeaked();
+    const before = await leaks(harness);
+    const { shows, result } = await request(harness, `${set} smtp`, shell);
+    write(harness, { 'api-key': 'a', smtp: 'b', level: 'debug' });
+    await shows('appeared');
+    const monotonic = clock.monotonic.bind(clock);
+    const later = vi.spyOn(clock, 'monotonic').mockImplementation(() => monotonic() + 3 * 60_000);
+    onTestFinished(() => later.mockRestore());
+    expect(await result).toMatchObject({
+      state: 'warning',
+      title: expect.stringContaining('wasn’t confirmed'),
+    });
+    expect(harness.cluster.restarted).toEqual([]);
+    expect(await leaks(harness)).toHaveLength(before.length);
+    expect(await todo(harness)).toContain('the delivery of v8');
+  });
+
+  test('closes a leak with a receipt', async () => {
+    const harness = await openLeaked();
+    const { result } = await request(harness, `${set} smtp`, shell);
+    write(harness, { 'api-key': 'new', smtp: 'new' });
+    leaveReceipt(harness, path);
+    await result;
+    expect((await leaks(harness)).filter(({ next }) => next === 'set' || next === 'inspect')).toEqual([]);
+  });
 });
 
 describe('a copy without a receipt', () => {
@@ -218,13 +241,10 @@ describe('a copy without a receipt', () => {
     expect([(await result).state, harness.cluster.restarted]).toEqual(['success', [app]]);
   });
 
-  test.each([
-    [[app], 'warning', []],
-    [['#JWT_SECRET', '#ADMIN_PASSWORD'], 'warning', []],
-    [['#JWT_SECRET'], 'success', [app]],
-  ])('by a script, for a spec with %j, ends in a %s', async (reads, state, restarted) => {
-    const { harness, result } = await copy(reads, shell);
-    expect([(await result).state, harness.cluster.restarted]).toEqual([state, restarted]);
+  test('is asked about in a terminal too', async () => {
+    const { harness, shows } = await copy(['#JWT_SECRET'], shell);
+    await shows('Is every key there?');
+    expect(harness.cluster.restarted).toEqual([]);
   });
 });
 
@@ -245,7 +265,7 @@ test.each([admin, shell])('a repeated request of $id replaces the first', async 
   const harness = open();
   const [first, second] = [await request(harness, set, actor), await request(harness, set, actor)];
   write(harness);
-  if (actor === admin) await second.press('Yes');
+  await second.press('Yes');
   expect((await second.result).state).toBe('success');
   expect(wordsOf(await first.result)).toContain('has replaced this one');
 });

@@ -161,7 +161,7 @@ function nextStepLines(state: ApplyState): readonly Text[] {
   if (needsRestart)
     return [
       [
-        `Your app takes every key of this Secret, but only when it starts. To restart it with the new ${plural(progress.properties.length, 'key', 'keys')}, run `,
+        `Your app takes every key of this Secret when it starts, and Chatelaine hasn’t seen it restart. To restart it with the new ${plural(progress.properties.length, 'key', 'keys')}, run `,
         botCommand('secret sync', { target: progress.target }),
       ],
     ];

@@ -22,6 +22,7 @@ import {
   type StepProgress,
 } from '../../../../workflows/proposals/proposal.ts';
 import type { CheckResult } from './check.ts';
+import { checkRestarts } from './restarts.ts';
 
 /** Once the ExternalSecret has synced, checks the database and the workloads that use its Secret. */
 export async function checkUsers(
@@ -34,8 +35,12 @@ export async function checkUsers(
   const result = context.state.progress.database === undefined ? seen : await checkDatabase(context, call);
   const isDone = result !== 'not-yet' && 'state' in result && result.state === 'done';
   if (!isDone) return result;
+  // This comes first, so that the pods whose health is checked are the restarted ones.
+  const restarts = await checkRestarts(context, call);
   const working = await checkWorkloads(context, secret, result, call);
-  return working === result ? checkOtherHolders(context, result, call) : working;
+  if (working !== result) return working;
+  const checked = await checkOtherHolders(context, result, call);
+  return restarts === 'awaits-reloader' ? { onTimeout: checked } : checked;
 }
 
 function describeReader({ object, progress, readers: [reader] }: ApplyState): StepProgress {

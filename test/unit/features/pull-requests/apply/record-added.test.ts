@@ -165,3 +165,17 @@ test.each([
     expect(harness.cluster.generations.get('media/jellyfin') ?? 0).toBe(before + Number(keys === undefined));
   },
 );
+
+test('an added key isn’t delivered just because its app has a Reloader annotation', async () => {
+  const harness = await open();
+  const { cluster, vault } = harness;
+  cluster.external.delete('home/homarr');
+  const { workload } = cluster.workloads.find(({ secret }) => secret === 'jellyfin');
+  Object.assign(workload, { references: [{ use: 'env' }], restartedBy: { who: 'reloader' } });
+  // This ends the check at once, which would otherwise wait a minute for Reloader.
+  const [metadata, synced] = [vault.metadata.bind(vault), cluster.marks.length];
+  vault.metadata = (...given) =>
+    cluster.marks.length > synced ? Promise.reject(fault('vault-denied')) : metadata(...given);
+  const result = await mergeApplied(harness);
+  expect(result.actions.map(({ label }) => label)).toContain('Restart');
+});

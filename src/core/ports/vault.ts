@@ -396,7 +396,7 @@ export interface ExpiringCertificate {
 }
 
 /** Tells whether the standby nodes have caught up with the active one. */
-export interface Replication extends Pick<Vault, 'replicas'> {
+export interface Replication extends Pick<Vault, 'replicas' | 'raft'> {
   /** The last Raft log entry that the node has applied. Undefined if it doesn't respond, or doesn't use Raft. */
   appliedIndex(replica: Replica, call: Call): Promise<number | undefined>;
 }

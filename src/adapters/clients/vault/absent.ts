@@ -40,7 +40,7 @@ export function absentVault(mount: VaultMount, error: ChatelaineError): VaultAda
       expiringCertificate: () => undefined,
       session: () => ({ state: 'logged-out', method: 'own-token' }),
     },
-    replication: { replicas, appliedIndex: refuse },
+    replication: { replicas, raft: refuse, appliedIndex: refuse },
     product: () => undefined,
     clusterId: unknown,
     capabilities: refuse,

@@ -216,6 +216,7 @@ function adapterFor(mount: VaultMount, login: Connection): VaultAdapter {
     replication: {
       // A standby behind a load balancer may serve outdated values, so here it must stay a standby.
       replicas: fetchNodes,
+      raft: (call) => vault.raft(call),
       appliedIndex: (replica, { signal }) => fetchAppliedIndex(replica.address, connection, signal),
     },
     product: () => detector.product,

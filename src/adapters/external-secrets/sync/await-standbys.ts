@@ -4,7 +4,7 @@ import type { Call } from '../../../core/async/call.ts';
 import { waitUntil } from '../../../core/async/poll.ts';
 import { isActiveService } from '../../../core/names/vault-address.ts';
 import type { Replica, Replication } from '../../../core/ports/vault.ts';
-import { standbyServesReads } from '../../../core/ports/vault-health.ts';
+import { mayHideReadingStandbys, standbyServesReads } from '../../../core/ports/vault-health.ts';
 import type { SyncDoubt } from '../../../core/reasons/external-secrets.ts';
 import type { SecretSummary } from '../external-secret.ts';
 import type { SyncContext } from './context.ts';
@@ -54,6 +54,7 @@ async function checkStandbys(
   // Wait for unreachable nodes too, because External Secrets may reach a node that the bot can't. A sealed node
   // serves no reads, so it is ignored.
   let behind = replicas.filter(({ state }) => state === 'standby' || state === 'unreachable');
+  if (behind.length === 0 && mayHideReadingStandbys(replicas)) return findUnlisted(replication, call);
   if (behind.length === 0 || !mayServeReads(replicas)) return 'no-standby-reads';
   const active = replicas.find(({ state }) => state === 'active');
   const target = active && (await replication.appliedIndex(active, call));
@@ -65,6 +66,13 @@ async function checkStandbys(
     });
   }
   return { unconfirmed: behind.map(({ name }) => name) };
+}
+
+/** The bot has no address for these standbys, so it can't ask what they have applied. A single node has none. */
+async function findUnlisted(replication: Replication, call: Call): Promise<Standbys> {
+  const raft = await replication.raft(call);
+  const standbys = raft.state === 'known' ? raft.peers.filter(({ role }) => role !== 'leader') : [];
+  return standbys.length === 0 ? 'no-standby-reads' : { unconfirmed: standbys.map(({ name }) => name) };
 }
 
 /** Whether the standbys may answer reads themselves. If no node reports its version, this assumes that they do. */

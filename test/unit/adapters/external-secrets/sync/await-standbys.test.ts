@@ -22,6 +22,19 @@ function replication(
   };
 }
 
+/** The bot only knows one address, and Raft has these peers. */
+function behindOneAddress(...roles: string[]): Replication {
+  const address = 'http://vault.security.svc:8200';
+  return {
+    ...replication([]),
+    replicas: async () => [{ name: 'vault', address, product: 'openbao', version: '2.5.0', state: 'active' }],
+    raft: async () =>
+      roles.length === 0
+        ? { state: 'unknown', why: 'Vault doesn’t use Raft storage' }
+        : { state: 'known', peers: roles.map((role, index) => ({ name: `bao-${index}`, role })) },
+  };
+}
+
 function check(nodes: Replication, { server = 'http://vault.security.svc:8200', mark = 'earlier' } = {}) {
   const index = new SecretIndex({ ...identity, addresses: [server] });
   index.putStore(store('vault', { path: 'kv', server }));
@@ -42,6 +55,13 @@ function check(nodes: Replication, { server = 'http://vault.security.svc:8200', 
 
 test.each<[string, Replication, object?]>([
   ['the standby catches up', replication([8, 9, 10])],
+  ['OpenBao has one Raft node', behindOneAddress('leader')],
+  ['OpenBao has no Raft peers to report', behindOneAddress()],
+  [
+    'the store avoids unlisted standbys',
+    behindOneAddress('leader', 'voter'),
+    { server: 'http://vault-active.security.svc:8200' },
+  ],
   ['the other node is sealed', replication([], { state: 'sealed' })],
   ['OpenBao is older than 2.5', replication([], {}, { version: '2.4.4' })],
   ['the server is HashiCorp Vault', replication([], {}, { product: 'hashicorp' })],
@@ -52,6 +72,7 @@ test.each<[string, Replication, object?]>([
 
 test.each<[string, Replication, object?]>([
   ['the standby stays behind', replication(Array.from({ length: 100 }, () => 9))],
+  ['Raft has a standby that isn’t listed', behindOneAddress('leader', 'voter')],
   ['no node reports its version', replication([], {}, { version: undefined })],
   ['a node is unreachable', replication([], { state: 'unreachable' })],
   [

@@ -46,7 +46,14 @@ const locationTitles: Readonly<Record<Location, string>> = {
   'encryption-key': 'an encryption key',
 };
 
+/** Whether the request turns automatic rotation off, and keeps each interval. */
+export function stopsAutomatic({ every, auto }: Policy): boolean {
+  return every === undefined && auto === false;
+}
+
 export function policyTitle(what: string, { location, every, auto }: Policy): string {
+  if (location === undefined && stopsAutomatic({ every, auto }))
+    return `Automatic rotation is off for ${what}`;
   if (every === undefined)
     return location === undefined ? `Updated ${what}` : `Marked ${what} as ${locationTitles[location]}`;
   if (every === 'never') return `Removed the rotation policy of ${what}`;
@@ -56,7 +63,9 @@ export function policyTitle(what: string, { location, every, auto }: Policy): st
     : `${what} now has a rotation reminder every ${days}`;
 }
 
-export function intervalLines(every: string | undefined, auto = false): readonly Text[] {
+export function intervalLines(every: string | undefined, auto?: boolean): readonly Text[] {
+  if (stopsAutomatic({ every, auto }))
+    return ['Chatelaine won’t rotate it on a schedule. An interval stays as a reminder.'];
   if (every === undefined || every === 'never') return [];
   return [
     auto

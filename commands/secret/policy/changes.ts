@@ -23,7 +23,11 @@ import { encryptionKeyQuestion } from '../../../src/keys/answer/cards.ts';
 import { answersAt } from '../../../src/keys/answer/read.ts';
 import { describeKeyReason } from '../../../src/keys/answer/reason.ts';
 import { locationsPatch } from '../../../src/keys/metadata/locations.ts';
-import { parseDays, rotationPolicyPatch } from '../../../src/keys/metadata/rotation-policy.ts';
+import {
+  parseDays,
+  remindersPatch,
+  rotationPolicyPatch,
+} from '../../../src/keys/metadata/rotation-policy.ts';
 import { type SharedDatabases, sharedDatabasesPatch } from '../../../src/keys/metadata/shared-databases.ts';
 import { expiryPatch } from '../../../src/keys/metadata/values/expiry.ts';
 import { renewalLinkPatch } from '../../../src/keys/metadata/values/renewal-links.ts';
@@ -31,7 +35,7 @@ import { assertNoRefusal } from '../../../src/keys/refusals/refusal-error.ts';
 import { findLeaves } from '../../../src/keys/selection/nested.ts';
 import { chooseKeys } from '../../../src/keys/selection/select.ts';
 import { findReplaceable, type Replaceable } from '../../../src/workflows/rotation/kinds/kv-eligibility.ts';
-import { intervalLines, type Policy, policyTitle } from './cards.ts';
+import { intervalLines, type Policy, policyTitle, stopsAutomatic } from './cards.ts';
 import { type Confirmation, planConfirmation } from './confirmation.ts';
 import { blockedTitle, findObstacles, obstacleLines } from './obstacles.ts';
 
@@ -121,8 +125,10 @@ export async function saveRolePolicy(
   context: CommandContext,
   { name, target: { namespace } }: Secret,
   roles: readonly StaticRole[],
-  { location, every = 'never', auto = false, expires, renewUrl }: Policy,
+  policy: Policy,
 ): Promise<CommandReply> {
+  const { location, auto = false, expires, renewUrl } = policy;
+  const every = stopsAutomatic(policy) ? undefined : (policy.every ?? 'never');
   const { permissions, actor, rotations, call } = context;
   const [flag] = Object.keys(planSettings({ location, expires, 'renew-url': renewUrl }));
   if (flag !== undefined) {
@@ -141,7 +147,7 @@ export async function saveRolePolicy(
   context.reviewPlan(roles.map((role) => ({ action: 'save-record', name: credentialsPath(role), settings })));
   for (const role of roles)
     await rotations.saveRolePolicy(
-      { role, target: name, days: parseDays(every), isAuto: auto, by: actor },
+      { role, target: name, days: await daysOfRole(context, role, every), isAuto: auto, by: actor },
       call,
     );
   const card: Card = {
@@ -163,12 +169,26 @@ export async function saveRolePolicy(
   };
 }
 
+/** Without `every`, the role keeps its interval. */
+async function daysOfRole(
+  { vault, rotations, call }: CommandContext,
+  role: StaticRole,
+  every: string | undefined,
+): Promise<number | undefined> {
+  if (every !== undefined) return parseDays(every);
+  return (await rotations.rolePolicy(role, await vault.staticRole(role, call), call))?.days;
+}
+
+function planWithoutInterval(keys: readonly KeyName[], auto: boolean | undefined): MetadataChange {
+  return auto === false ? (newest) => remindersPatch(newest, keys) : {};
+}
+
 export async function planInterval(
   context: CommandContext,
   { name, target }: Secret,
   { path, tree, metadata, keys, every, auto }: PathChange,
 ): Promise<MetadataChange> {
-  if (every === undefined) return {};
+  if (every === undefined) return planWithoutInterval(keys, auto);
   const { permissions, actor } = context;
   const secret = { target: name, path, metadata, tree };
   if (every !== 'never')

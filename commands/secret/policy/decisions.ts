@@ -10,6 +10,7 @@ const skips = ['not-secret', 'encryption-key', 'paused'] as const;
 export type Decision =
   | (typeof skips)[number]
   | 'remove'
+  | 'stop-automatic'
   | 'reminder'
   | 'not-permitted'
   | 'unclassified'

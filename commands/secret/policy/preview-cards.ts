@@ -8,7 +8,7 @@ import { count, plural, quoteIfWord } from '../../../src/core/text.ts';
 import { daysSince } from '../../../src/core/time.ts';
 import { unknownFormatWarning } from '../../../src/keys/answer/warnings.ts';
 import { workloadsOfKey } from '../../../src/keys/catalog/catalog.ts';
-import { describeSchedule } from './cards.ts';
+import { describeSchedule, stopsAutomatic } from './cards.ts';
 import { type Decision, isChange, type PlannedKey } from './decisions.ts';
 import { obstacleLines } from './obstacles.ts';
 import type { PolicyRequest } from './one-secret.ts';
@@ -19,6 +19,7 @@ const headings: Readonly<Record<Decision | 'blocked', string>> = {
   'encryption-key': 'Skipped, an encryption key',
   paused: 'Skipped, paused after an undo',
   remove: 'No longer scheduled',
+  'stop-automatic': 'Reminder instead of automatic rotation',
   reminder: 'Reminder',
   'not-permitted': 'Reminder only, you don’t have permission to rotate',
   unclassified: 'Reminder only, not classified yet',
@@ -35,7 +36,7 @@ interface PolicyPlan {
 }
 
 export function previewCard(plan: PolicyPlan, now: number): Card {
-  const { request, keys, days, gaps } = plan;
+  const { request, keys, gaps } = plan;
   const lines = [
     ...gaps,
     ...dueLines(plan, now),
@@ -48,14 +49,11 @@ export function previewCard(plan: PolicyPlan, now: number): Card {
     return { state: 'info', title: `Found no policies to change in ${request.target}`, lines };
   return {
     state: 'info',
-    title:
-      days === undefined
-        ? `Remove the rotation policy of ${subjectOf(plan)}?`
-        : `Schedule ${subjectOf(plan)} every ${count(days, 'day')}?`,
+    title: wordingOf(plan).question,
     lines: ['Nothing has changed yet.', ...lines],
     actions: [
       {
-        label: days === undefined ? 'Remove policy' : 'Save policy',
+        label: wordingOf(plan).button,
         command: request.confirmCommand,
         confirms: true,
       },
@@ -73,12 +71,9 @@ export function previewCard(plan: PolicyPlan, now: number): Card {
 }
 
 export function savedCard(plan: PolicyPlan, now: number): Omit<Card, 'state'> {
-  const { request, keys, days, gaps } = plan;
+  const { request, keys, gaps } = plan;
   return {
-    title:
-      days === undefined
-        ? `Removed the rotation policy of ${subjectOf(plan)}`
-        : `Scheduled ${subjectOf(plan)} every ${count(days, 'day')}`,
+    title: wordingOf(plan).result,
     lines: [
       ...gaps,
       ...dueLines(plan, now),
@@ -96,6 +91,25 @@ export function savedCard(plan: PolicyPlan, now: number): Omit<Card, 'state'> {
       },
     ],
   };
+}
+
+function wordingOf(plan: PolicyPlan): Readonly<Record<'question' | 'button' | 'result', string>> {
+  const { request, days } = plan;
+  const subject = subjectOf(plan);
+  if (stopsAutomatic(request))
+    return {
+      question: `Turn off automatic rotation for ${subject}?`,
+      button: 'Turn off',
+      result: `Automatic rotation is off for ${subject}`,
+    };
+  if (days === undefined)
+    return {
+      question: `Remove the rotation policy of ${subject}?`,
+      button: 'Remove policy',
+      result: `Removed the rotation policy of ${subject}`,
+    };
+  const schedule = `${subject} every ${count(days, 'day')}`;
+  return { question: `Schedule ${schedule}?`, button: 'Save policy', result: `Scheduled ${schedule}` };
 }
 
 function subjectOf({ keys, request }: PolicyPlan): string {

@@ -11,7 +11,6 @@ test.each([
   ['remove media/jellyfin --confirm', '--path media/other'],
   ['undo home/wallabag', '--no-overlap'],
   ['rotate home/wallabag', '--no-overlap'],
-  ['policy media/sonarr token --location shared', '--no-auto'],
 ])('%s works with %s, and says that it has no effect', async (line, flag) => {
   const ask = (more: string) => {
     const harness = openGitHarness({ page: true });

@@ -72,6 +72,9 @@ describe('secret policy', () => {
       return harness;
     }
 
+    const storedRolePolicy = ({ leases }: Harness): string =>
+      JSON.stringify([...leases.stored.values()]).replaceAll('\\', '');
+
     test('is stored, shown and removed', async () => {
       const harness = withRole();
       const overdue = async (): Promise<string> => wordsOf(await harness.ask('secret list --overdue'));
@@ -87,6 +90,18 @@ describe('secret policy', () => {
       await harness.ask('secret policy media/linkding --every never');
       expect(await overdue()).toContain('No rotations are overdue');
     });
+
+    test.each(['media/linkding', 'media/l* --confirm'])(
+      'keeps its interval after %s --no-auto',
+      async (target) => {
+        const harness = withRole();
+        await harness.ask('secret policy media/linkding every 12w --auto');
+        expect((await harness.ask(`secret policy ${target} --no-auto`)).state).toBe('success');
+        const policy = storedRolePolicy(harness);
+        expect(policy).toContain('"days":84');
+        expect(policy).toContain('"isAuto":false');
+      },
+    );
 
     test('requires permission for the role, and the rotate permission for automatic rotation', async () => {
       const harness = withRole();
@@ -114,4 +129,18 @@ test('an expiry date for one of several keys leads to the form', () => {
 test('a reminder says when it is due', async () => {
   const card = await openHarness().ask('secret policy media/jellyfin --every 30d');
   expect(wordsOf(card)).toMatch(/It is next due on \d{4}-\d\d-\d\d/);
+});
+
+test.each([
+  ['media/jellyfin api-key --location vault-only', 'other=5d|U0ADMIN'],
+  ['media/jellyfin api-key', 'other=5d|U0ADMIN'],
+  ['media/jellyfin', 'other=5d'],
+  ['media/j* --confirm', 'other=5d'],
+])('policy %s --no-auto turns the schedule into a reminder', async (words, other) => {
+  const harness = openHarness();
+  const schedule = { 'chatelaine-every': '*=7d|each-key,api-key=90d|U0ADMIN,other=5d|U0ADMIN' };
+  harness.vault.put('media/jellyfin', { 'api-key': 'a', other: 'b' }, schedule);
+  expect((await harness.ask(`secret policy ${words} --no-auto`)).state).toBe('success');
+  const saved = harness.vault.secrets.get('media/jellyfin').custom['chatelaine-every'];
+  expect(saved.split(',').toSorted()).toEqual(['*=7d|each-key', 'api-key=90d', other]);
 });

@@ -32,7 +32,10 @@ const rows: Readonly<Record<WorkKind, readonly Row[]>> = {
   ],
   'sync-failing': [['An ExternalSecret can’t sync, or its path’s newest version is gone.', 'It syncs.']],
   'key-removed': [
-    ['Someone else’s write removed an encryption key.', 'You copy it back, or run `/secret sync`.'],
+    [
+      'Someone else’s write removed an encryption key, or another key that the bot has since taken from an app.',
+      'You copy it back, or dismiss the item. Unless it is an encryption key, `/secret sync` closes it too.',
+    ],
   ],
   'key-missing': [
     [

@@ -37,7 +37,7 @@ export const firstValueFlags = {
   source: z.array(SourceEntry).max(maxOfferedKeys).optional().meta({
     title: 'Sources',
     description:
-      'KEY=enter, KEY=generate, KEY=later (for a token that the app issues), a format such as KEY=hex:64, or a location to save, such as KEY=encryption-key',
+      'KEY=enter or KEY=generate. For first values, also KEY=later (for a token that the app issues), a format such as KEY=hex:64, or a location to save, such as KEY=encryption-key',
     isAskedLater: true,
   }),
   needs: z.array(KeyName).max(maxOfferedKeys).optional().meta({

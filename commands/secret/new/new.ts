@@ -222,9 +222,10 @@ export const newSecret = defineCommand({
   ],
   permission: 'propose',
   writes: true,
-  needsPerson: ({ category, kind, typed, location, confirm }) =>
+  needsPerson: ({ category, kind, typed, source, location, confirm }) =>
     (location ?? confirm) !== undefined ||
-    (category === 'bootstrap' && (kind === 'typed' || typed !== undefined)),
+    (category === 'bootstrap' &&
+      (kind === 'typed' || typed !== undefined || /=enter\b/.test(String(source)))),
   args: schema satisfies WiredTo<
     typeof schema,
     NewSecretRequest & ValueSourceOptions,
@@ -239,7 +240,7 @@ export const newSecret = defineCommand({
   variantFor: (rawArgs) => ('provide' in rawArgs && fitsFirstValues(rawArgs) ? firstValues : undefined),
   viewFor: (fleet, args, actor) => viewForChange(fleet, { ...args, actor, permission: 'propose' }),
   handler(context, args) {
-    assertNoFirstValueFlags(args);
+    assertNoFirstValueFlags({ ...args, source: undefined });
     return commandPart(context, 'proposeSecret')(context, args);
   },
 });

@@ -9,7 +9,6 @@ import { clearRecipe, type KeyAnswer } from '../answer/answer.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import { isStricter, locationsPatch, readLocations } from '../metadata/locations.ts';
 import { keyPairsPatch, recipesPatch } from '../metadata/recipes.ts';
-import { namesAnotherSystem } from '../selection/named-like-login.ts';
 import {
   type Alphabet,
   badOption,
@@ -34,8 +33,12 @@ export const generatedLocations = ['vault-only', 'shared', 'encryption-key'] as 
 
 type GeneratedLocation = (typeof generatedLocations)[number];
 
-/** Absent if it is unknown, and in a request from an earlier release. */
-const locationField = { location: z.enum(generatedLocations).optional() };
+const locationField = {
+  /** Absent if it is unknown. */
+  location: z.enum(generatedLocations).optional(),
+  /** Set if the request gave the location. Earlier releases also stored `vault-only` as a guess. */
+  isLocationGiven: z.literal(true).optional(),
+};
 
 /** Where the value of a requested key comes from. Journals store this, so it never contains a value. */
 export const ValueSource = z.discriminatedUnion('by', [
@@ -117,8 +120,8 @@ function valueSource(
 }
 
 /**
- * Gives each generated value the location that will be recorded with it. A new value exists only in Vault. But one that
- * is named like a login is made to be copied to another system, so only the requester can say where it will be stored.
+ * Gives each generated value the location that the request names. Threat: a guessed `vault-only` would let a bulk
+ * rotation replace the vendor's key that someone enters later.
  */
 export function withLocations(
   sources: readonly ValueSource[],
@@ -136,18 +139,18 @@ export function withLocations(
   }
   const known = location ?? (database === undefined ? undefined : 'shared');
   return sources.map((each) =>
-    each.by === 'person' || (known === undefined && namesAnotherSystem(each.name))
-      ? each
-      : { ...each, location: known ?? 'vault-only' },
+    each.by === 'person' || known === undefined ? each : { ...each, location: known, isLocationGiven: true },
   );
 }
 
-/** The location of each generated key that has one. */
+/** The location of each generated key that has one, unless it is a guess. */
 export function locationsOf(sources: readonly ValueSource[]): ReadonlyMap<KeyName, GeneratedLocation> {
   return new Map(
     sources.flatMap((each) => {
-      const location = each.by === 'person' ? undefined : each.location;
-      return location === undefined ? [] : keyNamesOf([each]).map((key) => [key, location] as const);
+      if (each.by === 'person') return [];
+      const { location, isLocationGiven } = each;
+      if (location === undefined || (location === 'vault-only' && !isLocationGiven)) return [];
+      return keyNamesOf([each]).map((key) => [key, location] as const);
     }),
   );
 }

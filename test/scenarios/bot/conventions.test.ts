@@ -210,12 +210,14 @@ describe('a weak guess', () => {
     expect(world.gitHost.pulls()[0].body).not.toContain('is a guess');
   });
 
-  test('the CLI takes the best guess, and warns', async () => {
-    const { install, diff } = await startMiniature(files);
+  test('the CLI opens nothing, and prints the command that accepts the guess', async () => {
+    const { world, install } = await startMiniature(files);
     const { cli } = await install();
-    const { out } = await cli(['secret', 'new', 'home/pad', 'api-key']);
+    const { code, out } = await cli(['secret', 'new', 'home/pad', 'api-key']);
+    expect(code).toBe(1);
     expect(out).toContain('The Vault path home/pad is a guess');
-    expect(await diff()).toContain('key: home/pad\n');
+    expect(out).toContain('--path home/pad');
+    expect(world.gitHost.pulls()).toEqual([]);
   });
 
   test('a configured template is followed without a question', async () => {

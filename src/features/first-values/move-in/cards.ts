@@ -166,12 +166,12 @@ function beatsSecret(former: NonNullable<Offer['former']>, running: Offer['runni
   return running === undefined || former.some(({ isOwn, isByKeys }) => isOwn && !isByKeys);
 }
 
-/** Puts the paths that may have the app's values first. A script's first button stays the one that it expects. */
+/** Puts the paths that may have the app's values first. */
 export function withFormerAdvice(
   card: Card,
   { former, target, mount, running, paths }: Offer,
   { provide, source, needs, into }: OfferArguments,
-  audience: 'channel' | 'person' | 'script',
+  audience: 'channel' | 'person' | 'terminal',
 ): Card {
   if (former === undefined) return card;
   const { lines = [], actions = [] } = card;
@@ -193,7 +193,7 @@ export function withFormerAdvice(
   }));
   if (audience === 'channel' && named.length === 0)
     buttons.push({ label: 'Find its old values', command: botCommand('secret new', { target }) });
-  const isFirst = audience !== 'script' && beatsSecret(former, running);
+  const isFirst = beatsSecret(former, running);
   return {
     ...card,
     lines: [...named, `${advice} Otherwise:`, ...lines],

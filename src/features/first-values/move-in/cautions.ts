@@ -70,10 +70,9 @@ async function copyCautionsFrom(context: StepContext<MoveInState>, from: VaultPa
   }
 }
 
-/** For the sync that delivers the copy. A script only gets the warning, and keeps its exit code. */
+/** For the sync that delivers the copy. */
 export async function copiedLeakField(context: StepContext<MoveInState>): Promise<{ hasCopiedLeak?: true }> {
   const { paths } = context.state;
-  if (context.actor.surface !== 'slack') return {};
   const all = await Promise.all(paths.map(({ path }) => readPath(context, path, true)));
   return all.some(({ metadata }) => findUnreplacedLeaks({}, metadata).length > 0)
     ? { hasCopiedLeak: true }

@@ -12,12 +12,12 @@ import { enteredKeys, type FirstValuesState, namesOfKeys, type PathWrite } from 
 
 /** Makes the operation wait for their command. `request` is its ID. */
 export async function withVaultCommand(
-  context: LineContext & Pick<Context, 'secretSync' | 'clock' | 'actor'>,
+  context: LineContext & Pick<Context, 'secretSync' | 'clock'>,
   state: FirstValuesState,
   request: string,
   permit: Permit,
 ): Promise<FirstValuesState> {
-  const { secretSync, clock, actor } = context;
+  const { secretSync, clock } = context;
   const paths = state.paths.map((each): PathWrite => {
     const isEarly = secretSync.readersOf(each.path).some((reader) => wouldSyncEarly(reader, each));
     return isEarly ? { ...each, isGeneratedLocally: true } : each;
@@ -28,7 +28,7 @@ export async function withVaultCommand(
     byHand: {
       command: await commandForPaths(context, paths, request, permit),
       until: commandDeadline(clock.now()),
-      ...(actor.surface === 'slack' && { asksAgain: true }),
+      asksAgain: true,
     },
   };
 }

@@ -35,7 +35,7 @@ import { isStricter, locationsPatch, readLocations } from '../../../keys/metadat
 import { placeholdersPatch } from '../../../keys/metadata/placeholders.ts';
 import { createValues, valueSourcesPatch } from '../../../keys/values/sources.ts';
 import type { OperationSources } from '../../feature.ts';
-import { isPlaceholder, type OfferedKey } from '../offer/keys.ts';
+import { isPlaceholder, locationToRecord, type OfferedKey } from '../offer/keys.ts';
 import { firstValuesCard } from './cards.ts';
 import { checkFirstValues, sourcesOfKeys, valuesAt } from './plan.ts';
 import { recordRefusedKeys } from './refused.ts';
@@ -132,7 +132,9 @@ async function valuesOfPath(
 /** A location that someone has recorded stays, unless a person has now chosen a stricter one. */
 function keysPatch(metadata: StoredEntries, keys: readonly OfferedKey[]): MetadataPatch {
   const recorded = readLocations(metadata, namesOfKeys(keys));
-  const located = keys.flatMap(({ name, location, guess }) => {
+  const located = keys.flatMap((key) => {
+    const { name, guess } = key;
+    const location = locationToRecord(key);
     if (location === undefined) return [];
     const stored = recorded.get(name);
     const isSaved = stored === undefined || (guess === 'answered' && isStricter(location, stored));

@@ -59,7 +59,7 @@ export const FirstValuesState = z.strictObject({
       command: z.string(),
       until: z.iso.datetime(),
       hasWritten: z.literal(true).optional(),
-      /** Set if a new reader stops the generation. A script, and a journal of an earlier release, get a warning instead. */
+      /** Always set, because an earlier release that takes over only stops for a new reader if it is. */
       asksAgain: z.literal(true).optional(),
     })
     .optional(),

@@ -61,9 +61,9 @@ export async function awaitEnteredValues(context: Context, keysPatch: KeysPatch)
   const { holders, isUnseen } = await lookAgain(context, { ...context.state, paths, consumers });
   // The checks come before the save, because a bot pod that takes over would go on to generate.
   context.update({ ...holders, paths, byHand: { ...byHand, hasWritten: true } });
-  if (isUnseen && byHand.asksAgain) throw readersChanged(state);
+  if (isUnseen) throw readersChanged(state);
   if (paths.some(({ isByHand }) => !isByHand)) checkFirstValues(context);
-  await context.save(isUnseen ? { warnings: [...context.state.warnings, unseenWarning] } : {});
+  await context.save({});
 }
 
 /** `isUnseen` is set if a value that is still to be generated may reach a reader that wasn't in the plan. */
@@ -140,8 +140,6 @@ async function withoutWrittenKeys(
   const properties = planned.properties.filter(({ name }) => !written.includes(name));
   return { ...planned, keys, properties, before: version };
 }
-
-const unseenWarning = 'The generated values may also reach readers that appeared during the wait.';
 
 function readersChanged({ target }: FirstValuesState): ChatelaineError {
   return cannotProvide(target, {

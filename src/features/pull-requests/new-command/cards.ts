@@ -1,9 +1,12 @@
-/** The cards with which `secret new` asks where a secret goes. */
+/** The cards with which `secret new` asks before it opens a pull request. */
 
 import { dirname } from 'node:path/posix';
 import { botCommand, type SuggestedArguments } from '../../../core/cards/bot-command.ts';
 import type { Card } from '../../../core/cards/card.ts';
 import type { ChatelaineError } from '../../../core/errors.ts';
+import { listKeys, plural } from '../../../core/text.ts';
+import type { KeyAnswer } from '../../../keys/answer/answer.ts';
+import { describeKeyReason } from '../../../keys/answer/reason.ts';
 import { describeDoubts, type Guess } from '../plan/doubts.ts';
 
 /** Each button repeats the command with one of the paths. */
@@ -20,6 +23,36 @@ export function choosePathCard(
       label: path,
       command: botCommand('secret new', { ...args, path }),
     })),
+  };
+}
+
+/** For keys that probably can't be random, if the bot can't simply ask for their values after the merge. */
+export function chooseSourceCard(
+  answers: readonly KeyAnswer[],
+  args: SuggestedArguments<'secret new'>,
+  mayEnter: boolean,
+): Card {
+  const keys = answers.map(({ key }) => key);
+  const choose = (source: 'enter' | 'generate') =>
+    botCommand('secret new', {
+      ...args,
+      source: [...(args.source ?? []), ...keys.map((key) => `${key}=${source}`)],
+    });
+  const values = plural(keys.length, 'a value', 'values');
+  return {
+    state: 'info',
+    title: `Should ${listKeys(keys)} in ${args.target} get ${plural(keys.length, 'a random value', 'random values')}?`,
+    lines: [
+      ...answers.map(({ key, reason }) => describeKeyReason({ key, ...reason })),
+      ...(mayEnter ? [] : [`To enter ${values} instead, ask someone who has the \`set\` permission.`]),
+      'Nothing has changed yet.',
+    ],
+    actions: [
+      ...(mayEnter
+        ? [{ label: `Enter ${values}`, style: 'primary' as const, command: choose('enter') }]
+        : []),
+      { label: 'Generate anyway', command: choose('generate') },
+    ],
   };
 }
 

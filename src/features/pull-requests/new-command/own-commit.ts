@@ -43,7 +43,7 @@ interface Attempt {
   readonly request: NewSecretRequest;
   /** The existing ExternalSecret, if the request adds keys. */
   readonly secret: SyncedSecret | undefined;
-  readonly args: ValueSourceOptions & { readonly location?: string | undefined };
+  readonly args: ValueSourceOptions & { readonly location?: string | undefined; readonly source?: unknown };
 }
 
 /** Returns the error with the YAML to commit, or unchanged if there is none. Its code always stays the same. */
@@ -88,7 +88,7 @@ function takeOverLine({ alerts }: CommandContext, change: Change, target: string
 }
 
 function formatLines({ args }: Attempt): readonly string[] {
-  return hasFormat(args) || (args.typed ?? []).length > 0 || args.location !== undefined
+  return hasFormat(args) || (args.typed ?? []).length > 0 || (args.location ?? args.source) !== undefined
     ? ['Your options for the values, such as their kind, weren’t saved. Check them in that plan.']
     : [];
 }

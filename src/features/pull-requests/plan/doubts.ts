@@ -12,13 +12,12 @@ export interface Guess extends NewPath {
 }
 
 /** Returns no guess if the bot is sure, or the secret has no Vault path. */
-export function doubtsAbout(
+export function findGuess(
   path: NewPath | undefined,
   { object, doubt, storeDoubt }: ManifestChange,
-): { readonly guess?: Guess; readonly doubts: readonly string[] } {
-  if (path === undefined || (path.doubt ?? doubt ?? storeDoubt) === undefined) return { doubts: [] };
-  const guess = { ...path, file: object.path, placeDoubt: doubt, storeDoubt };
-  return { guess, doubts: describeDoubts(guess) };
+): Guess | undefined {
+  if (path === undefined || (path.doubt ?? doubt ?? storeDoubt) === undefined) return undefined;
+  return { ...path, file: object.path, placeDoubt: doubt, storeDoubt };
 }
 
 /** Returns one sentence for each doubt, and none if the bot is sure. */

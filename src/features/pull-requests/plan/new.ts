@@ -49,7 +49,7 @@ import {
   planDatabaseUser,
   userForNewPassword,
 } from './database-user.ts';
-import { doubtsAbout, type Guess } from './doubts.ts';
+import { findGuess, type Guess } from './doubts.ts';
 import { chooseNewPath } from './new-path.ts';
 import { isRepeatedRequest, type RequestedValues, withExistingValues } from './repeated-request.ts';
 import { readBase } from './repository.ts';
@@ -103,8 +103,8 @@ export async function planNewSecret(
   const files = await planFiles(context, snapshot, { request, target, path }, newValues);
   await assertSecretIsFree(context, snapshot, files.object);
   const all = login === undefined ? files : await planDatabaseUser(context, snapshot, login, files);
-  const { guess, doubts } = doubtsAbout(newPath, files);
-  const warnings = [...overwriteWarnings(context, files.object), ...reservedWarnings(newPath), ...doubts];
+  const guess = findGuess(newPath, files);
+  const warnings = [...overwriteWarnings(context, files.object), ...reservedWarnings(newPath)];
   const plan = { ...all, notes: [...warnings, ...all.notes] };
   const sources = adaptToFlux(context, request.sources, [
     { namespace: target.namespace, name: files.object.secret },

@@ -103,7 +103,7 @@ function underOwnName(source: ValueSource, unnamed: Reading['unnamed']): readonl
   return keys[0] === undefined ? [] : [{ source, keys: keys.filter((each) => each !== undefined) }];
 }
 
-/** A value that is now named like a login may be copied to another system, so its default location no longer holds. */
+/** A value that is now named like a login may be copied to another system, so `vault-only` may no longer hold. */
 function rename(source: ValueSource, name: KeyName): ValueSource {
   if (source.by === 'person' || source.location !== 'vault-only') return { ...source, name };
   const { location, ...rest } = source;

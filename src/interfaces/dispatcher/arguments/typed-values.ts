@@ -20,6 +20,7 @@ import {
   isVendorToken,
 } from '../../../core/value-shapes.ts';
 import type { Secrets } from '../../../engine/permissions/visible-secrets.ts';
+import { isFromTerminal } from '../../../engine/records/signature.ts';
 import { hasKey, readKeyTree } from '../../../keys/selection/nested.ts';
 import type { Command, CommandContext } from '../command.ts';
 import { unlessRefused } from '../unless-refused.ts';
@@ -76,8 +77,9 @@ export function hasTypedValue(requester: Requester, command: Command, rawArgs: R
   const suspects = fieldsOf(command).flatMap(({ key, isPositional, isList }) => {
     if (proseKeys.includes(key)) return [];
     if (key === 'properties') return valuesAmongKeys(requester, command, rawArgs);
-    const words = [rawArgs[key] ?? []].flat().map(String);
-    return words
+    const declared = key === 'source' || key === 'typed' ? declaredKeys(requester, command, rawArgs) : [];
+    return wordsIn(rawArgs, key)
+      .filter((word) => !declared.includes(word.replace(/=(?:enter|generate)$/, '')))
       .filter(isPositional || isList ? isValueInsteadOfName : containsValue)
       .filter((word) => !(isNameWithId(word) && (word.includes('/') || takesUnlistedNames(command))));
   });
@@ -96,7 +98,10 @@ const valueFlag = /^--(?:value|from-literal|body|data|password|token|secret(?:-s
 
 /** The keys that are values because of their shape or their position, as in `KEY=VALUE`. */
 function valuesAmongKeys(requester: Requester, command: Command, rawArgs: RawArguments): readonly string[] {
-  const doubtful = doubtfulKeys(requester, command, rawArgs);
+  const plausible = [
+    ...doubtfulKeys(requester, command, rawArgs),
+    ...declaredKeys(requester, command, rawArgs),
+  ];
   const isMisplaced = (word: string, index: number): boolean =>
     invitesValue(command) && (word.includes('=') || (index > 0 && !KeyName.safeParse(word).success));
   // Slack's requests are stored before they run, so the usual place of a value can't wait for `hasUnknownKey`.
@@ -111,13 +116,13 @@ function valuesAmongKeys(requester: Requester, command: Command, rawArgs: RawArg
   return keysIn(rawArgs).filter(
     (word, index) =>
       isMisplaced(word, index) ||
-      (isValueInsteadOfName(word) && !doubtful.includes(word) && !isLeftToVault(word, index)),
+      (isValueInsteadOfName(word) && !plausible.includes(word) && !isLeftToVault(word, index)),
   );
 }
 
 /**
- * The keys of `secret new` that may be values, but are plausible names too: a word such as `hunter2` after the first
- * key, or keys that are named after IDs from the first one on.
+ * The keys of `secret new` that may be values, but are plausible names too, until a person says which: a word such as
+ * `hunter2`, or keys that are named after IDs from the first one on.
  */
 export function doubtfulKeys(
   requester: Requester,
@@ -125,12 +130,29 @@ export function doubtfulKeys(
   rawArgs: RawArguments,
 ): readonly string[] {
   if (command.name !== 'secret new') return [];
-  const keys = keysIn(rawArgs);
-  const hasId = (word = ''): boolean => isValueInsteadOfName(word) && (isBareId(word) || isNameWithId(word));
+  const [keys, typed] = [keysIn(rawArgs), wordsIn(rawArgs, 'typed')];
+  const declared = declaredKeys(requester, command, rawArgs);
   const isName = isNameFor(requester);
-  return keys
-    .filter((word, index) => (index > 0 && isPasswordLike(word)) || (hasId(keys[0]) && hasId(word)))
-    .filter((word) => !isName(word));
+  return [
+    ...keys.filter((word) => isPasswordLike(word) || (hasId(keys[0]) && hasId(word))),
+    ...typed.filter((word) => isPasswordLike(word) || hasId(word)),
+  ].filter((word) => !declared.includes(word) && !isName(word));
+}
+
+function hasId(word = ''): boolean {
+  return isValueInsteadOfName(word) && (isBareId(word) || isNameWithId(word));
+}
+
+/**
+ * The plausible names that a person has called a key, by choosing a source for it.
+ * Threat: an agent that has mistaken a password for a key would repeat the mistake in `--source`.
+ */
+function declaredKeys(requester: Requester, command: Command, rawArgs: RawArguments): readonly string[] {
+  if (command.name !== 'secret new' || isFromTerminal(requester, 'agent')) return [];
+  const sources = wordsIn(rawArgs, 'source');
+  return [...keysIn(rawArgs), ...wordsIn(rawArgs, 'typed')].filter(
+    (word) => (isPasswordLike(word) || hasId(word)) && sources.some((entry) => entry.startsWith(`${word}=`)),
+  );
 }
 
 /** Whether a key that looks like a value, and that the parser couldn't look up, is missing from Vault too. */
@@ -149,8 +171,20 @@ export async function hasUnknownKey(
   return !suspects.every((word) => trees.some((tree) => hasKey(tree, KeyName.parse(word))));
 }
 
-function keysIn({ properties: keys = [] }: RawArguments): readonly string[] {
-  return [keys].flat().map(String);
+function keysIn(rawArgs: RawArguments): readonly string[] {
+  return wordsIn(rawArgs, 'properties');
+}
+
+function wordsIn(rawArgs: RawArguments, key: string): readonly string[] {
+  return [rawArgs[key] ?? []].flat().map(String);
+}
+
+/** Returns the arguments without these keys. */
+export function withoutKeys(rawArgs: RawArguments, keys: readonly string[]): RawArguments {
+  const lists = ['properties', 'typed']
+    .filter((field) => field in rawArgs)
+    .map((field) => [field, wordsIn(rawArgs, field).filter((key) => !keys.includes(key))] as const);
+  return { ...rawArgs, ...Object.fromEntries(lists) };
 }
 
 /** Whether the arguments may hold a value that only Vault can tell from a key, so that no button may repeat them. */
@@ -183,10 +217,17 @@ export function typedValueCard(requester: Requester, command?: Command, rawArgs:
         example,
         ' without it, and Chatelaine will ask you to enter the value on its one-time page or in your terminal.',
       ],
-      `Nothing was changed. If it wasn’t a value, ${isNew ? 'give only key names, or add that key in a command of its own' : 'check its spelling'}.`,
+      `Nothing was changed. ${isNew ? howToDeclareKey(requester) : 'If it wasn’t a value, check its spelling.'}`,
     ],
     actions: isNew ? [] : enterValueActions(requester, rawArgs),
   };
+}
+
+function howToDeclareKey(requester: Requester): string {
+  const who = isFromTerminal(requester, 'agent')
+    ? 'ask the user to run the command themselves'
+    : 'run the command again';
+  return `If it is a key’s name, ${who}, and name that key in \`--source KEY=generate\` or \`--source KEY=enter\` too.`;
 }
 
 function enterValueActions({ actor, secretsFor }: Requester, rawArgs: RawArguments): readonly Action[] {

@@ -19,14 +19,10 @@ async function openMoved({ name = app, reads = [`${name}#SESSION_SECRET`], ...op
   return world;
 }
 
-test('the old values come first, but a script still gets new ones, with a warning', async () => {
-  const { ask, vault } = await openMoved();
-  const { lines, actions } = await ask(`secret new ${app}`);
+test.each([admin, shell])('the old values come first for $surface', async (actor) => {
+  const { ask } = await openMoved();
+  const { lines, actions } = await ask(`secret new ${app}`, actor);
   expect([lines[0], actions[0].label]).toEqual([expect.stringContaining(old), `Copy from kv/${old}`]);
-  const text = flat(await ask((await ask(`secret new ${app}`, shell)).actions[0].command, shell));
-  expect(text).toContain('may already have this app’s values');
-  expect(text).not.toContain(old);
-  expect(vault.writes).toContain(`create ${app}`);
 });
 
 test('a Vault that may need a restore is asked about first, and the old values are still mentioned', async () => {

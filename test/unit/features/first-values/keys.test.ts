@@ -20,18 +20,18 @@ const renamed = (from: string, to: string, more = {}) => ({ renamedInTemplate: [
 const generatesFirst = ({ lines }) => lines[0].includes('will be generated');
 
 test.each([
-  ['APP_SECRET', 'shop', true, false],
-  ['HMAC_KEY', 'shop', true, false],
-  ['APP_SECRET APP_ID', 'shop', false, false],
-  ['RECAPTCHA_SECRET', 'shop', false, false],
-  ['AUTH_KEYCLOAK_SECRET', 'shop', false, false],
-  ['SECRET_KEY', 'shop', false, false],
-  ['JWT_SIGNING_KEY', 'shop', false, true],
-  ['GF_RENDERING_RENDERER_TOKEN', 'grafana/grafana-image-renderer', true, false],
-  ['GF_RENDERING_RENDERER_TOKEN', 'grafana/grafana', false, false],
-])('%s in %s is generated in Slack: %s, and by a script: %s', async (keys, image, ...expected) => {
+  ['APP_SECRET', 'shop', true],
+  ['HMAC_KEY', 'shop', true],
+  ['APP_SECRET APP_ID', 'shop', false],
+  ['RECAPTCHA_SECRET', 'shop', false],
+  ['AUTH_KEYCLOAK_SECRET', 'shop', false],
+  ['SECRET_KEY', 'shop', false],
+  ['JWT_SIGNING_KEY', 'shop', false],
+  ['GF_RENDERING_RENDERER_TOKEN', 'grafana/grafana-image-renderer', true],
+  ['GF_RENDERING_RENDERER_TOKEN', 'grafana/grafana', false],
+])('%s in %s is generated on every route: %s', async (keys, image, expected) => {
   const { offer, inScript } = open(keys, image);
-  expect([await offer(), await inScript()].map(generatesFirst)).toEqual(expected);
+  expect([await offer(), await inScript()].map(generatesFirst)).toEqual([expected, expected]);
 });
 
 test.each([
@@ -45,21 +45,26 @@ test.each([
   expect(wordsOf(await inScript())).toContain(line);
 });
 
-test('a workload’s name only makes a script generate a token, with a warning', async () => {
-  const { offer, runScript, harness } = open('COURIER_API_TOKEN');
+test('a token that is named after a workload is only generated on request', async () => {
+  const { inScript, press, harness } = open('COURIER_API_TOKEN');
   harness.cluster.run(workload('home/notebook-courier', { replicas: 0, ready: 0 }), 'notebook');
   harness.cluster.containers.set('home/notebook-courier', {
     runningSince: undefined,
     startError: 'config-error',
   });
-  expect(generatesFirst(await offer())).toBe(false);
-  expect(wordsOf(await runScript())).toMatch(/Created.*only guesses/s);
+  expect(generatesFirst(await inScript())).toBe(false);
+  const result = await press(await inScript('--source COURIER_API_TOKEN=generate'), 'Provide', shell);
+  expect(wordsOf(result)).toContain('Created');
 });
 
-test('a suggestion records no location', async () => {
-  const { offer, harness } = open('APP_SECRET');
-  await harness.ask(`${(await offer()).actions[0].command.line} --confirm`);
-  expect((await harness.ask(`secret rotate ${app} APP_SECRET`)).title).toContain('which of these is true?');
+test.each([
+  ['APP_SECRET', 'shop', undefined],
+  ['JWT_SECRET', 'shop', undefined],
+  ['SECRET_KEY', 'paperless-ngx', 'SECRET_KEY=vault-only'],
+])('a generated %s in %s records the location %s', async (key, image, recorded) => {
+  const { provide, metadata } = open(key, image);
+  await provide(`--source ${key}=generate`);
+  expect((await metadata()).custom['chatelaine-locations']).toBe(recorded);
 });
 
 test.each([
@@ -73,17 +78,8 @@ test.each([
   expect(stored() !== undefined).toBe(isGenerated);
 });
 
-test('the same plan has the ID that it had in release 0.6.0', async () => {
-  const { offer } = open('APP_SECRET JWT_SIGNING_KEY PAPERLESS_API_TOKEN WIDGET', 'paperless-ngx');
-  const { actions } = await offer('--source APP_SECRET=generate --source JWT_SIGNING_KEY=enter');
-  expect(actions[0].command.args.provide).toBe('41085c08dcd9');
-});
-
-test('only Slack asks about Umami’s old data, and a script can still rotate its key', async () => {
-  const { provide, runScript, harness } = open('APP_SECRET', 'umami');
-  expect((await provide()).title).toContain('data from before');
-  expect((await runScript()).state).toBe('success');
-  expect((await harness.ask(`secret rotate ${app} APP_SECRET`, shell)).state).toBe('success');
+test('a script is asked about Umami’s old data', async () => {
+  expect((await open('APP_SECRET', 'umami').runScript()).title).toContain('data from before');
 });
 
 test.each([
@@ -173,7 +169,14 @@ describe('a guess', () => {
     expectUntouched(harness);
   });
 
-  test('is no question for a script', async () => {
+  test.each(['', '--confirm'])('stops a script that adds “%s”', async (flag) => {
+    const { inScript, harness } = open('APP_SECRET');
+    const card = await harness.ask(`${(await inScript()).actions[0].command.line} ${flag}`.trim(), shell);
+    expect(card.title).toContain('which of these is true?');
+    expectUntouched(harness);
+  });
+
+  test('is settled by a request to generate the key', async () => {
     const { inScript, press, stored } = open('APP_SECRET');
     await press(await inScript('--source APP_SECRET=generate'), 'Provide', shell);
     expect(stored()).toHaveProperty('APP_SECRET');
@@ -226,20 +229,20 @@ describe('a guess', () => {
 });
 
 test.each([
-  ['admin_password admin_password_hash', 'shop', 'you enter it', 'you enter it'],
-  ['admin_password user_password_hash', 'shop', 'will be generated', 'will be generated'],
-  ['PRIVATE_KEY APP_ID', 'shop', 'get one from', 'get one from'],
-  ['PRIVATE_KEY OIDC_CLIENT_ID', 'shop', 'a file', 'a file'],
-  ['APP_SECRET', 'twentycrm/twenty', 'data from before', 'you enter it'],
-  ['JWT_SECRET', 'gitroomhq/postiz-app', 'data from before', 'will be generated$'],
-  ['LITELLM_MASTER_KEY', 'berriai/litellm', 'in the form sk-', 'will be generated'],
-  ['NEO4J_AUTH', 'neo4j', 'in the form neo4j/', 'in the form neo4j/'],
-  ['PAPERLESS_DBPASS', 'paperless-ngx', 'a login', 'a login'],
-])('the first of %s in %s: “%s” in Slack, and “%s” for a script', async (keys, image, inSlack, byScript) => {
+  ['admin_password admin_password_hash', 'shop', 'you enter it'],
+  ['admin_password user_password_hash', 'shop', 'will be generated'],
+  ['PRIVATE_KEY APP_ID', 'shop', 'get one from'],
+  ['PRIVATE_KEY OIDC_CLIENT_ID', 'shop', 'a file'],
+  ['APP_SECRET', 'twentycrm/twenty', 'data from before'],
+  ['JWT_SECRET', 'gitroomhq/postiz-app', 'data from before'],
+  ['LITELLM_MASTER_KEY', 'berriai/litellm', 'in the form sk-'],
+  ['NEO4J_AUTH', 'neo4j', 'in the form neo4j/'],
+  ['PAPERLESS_DBPASS', 'paperless-ngx', 'a login'],
+])('the first of %s in %s: “%s” on every route', async (keys, image, line) => {
   const { offer, inScript } = open(keys, image);
-  const lineOf = ({ lines }) => lines.find((line) => line.startsWith(`• ${keys.split(' ')[0]}:`));
-  expect(lineOf(await offer())).toMatch(new RegExp(inSlack));
-  expect(lineOf(await inScript())).toMatch(new RegExp(byScript));
+  const lineOf = ({ lines }) => lines.find((each) => each.startsWith(`• ${keys.split(' ')[0]}:`));
+  expect(lineOf(await offer())).toMatch(new RegExp(line));
+  expect(lineOf(await inScript())).toMatch(new RegExp(line));
 });
 
 test('a value is generated if a template adds its fixed part', async () => {

@@ -94,13 +94,9 @@ describe('if several paths could hold a key', () => {
     expect(stored('home/mail')).toEqual({ TOKEN: canary });
   });
 
-  test('a script gets the guess with a warning, under the ID of the same plan', async () => {
-    const { harness, offer } = openShared();
-    const card = await harness.ask(`secret new ${app}`, shell);
-    expect(wordsOf(card)).toMatch(/at kv\/home\/mail.*Several paths could hold SESSION_SECRET/s);
-    expect((await offer('--into SESSION_SECRET=home/mail')).actions[0].command.line).toContain(
-      card.actions[0].command.line,
-    );
+  test('a script is asked too', async () => {
+    const card = await openShared().harness.ask(`secret new ${app}`, shell);
+    expect(card.title).toContain('Which path should hold');
   });
 
   test('a path that isn’t extracted is refused', async () => {

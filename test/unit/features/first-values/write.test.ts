@@ -78,7 +78,6 @@ describe('with the one-time page', () => {
     });
     expect((await metadata()).currentVersion).toBe(1);
     expect(locations(await metadata(), Object.keys(stored()))).toEqual({
-      JWT_SECRET: 'vault-only',
       OPENAI_API_KEY: 'external',
     });
     expect(wordsOf(lastCard())).toContain('OPENAI_API_KEY expires on 2099-01-01');

@@ -3,7 +3,6 @@ import { namesRenamedIn } from '../../../../src/adapters/external-secrets/templa
 import { findCopies } from '../../../../src/changes/checks/same-login.ts';
 import { KeyName } from '../../../../src/core/names/names.ts';
 import { answerForNewKey, answersIn } from '../../../../src/keys/answer/read.ts';
-import { valueSources, withLocations } from '../../../../src/keys/values/sources.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { admin, canary, openHarness, shell } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
@@ -106,18 +105,6 @@ test('a self-hosted app’s token gets the name of its page, and no link', async
   const card = await harness.ask(rotate);
   expect(wordsOf(card)).toContain('Home Assistant (your profile → Security');
   expect(card.links).toBeUndefined();
-});
-
-test('a generated user name or vendor’s token isn’t recorded as safe to rotate', () => {
-  const names = KeyName.array().parse(['api-key', 'db-user', 'GITHUB_TOKEN']);
-  const sources = withLocations(
-    valueSources(
-      names.map((key) => answerForNewKey(app, key)),
-      { kind: 'password' },
-    ),
-    {},
-  );
-  expect(sources.map((each) => each.location)).toEqual(['vault-only', undefined, undefined]);
 });
 
 test.each([

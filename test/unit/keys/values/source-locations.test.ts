@@ -5,24 +5,35 @@ import { withPatch } from '../../../../src/keys/metadata/lists.ts';
 import { readLocations } from '../../../../src/keys/metadata/locations.ts';
 import { valueSources, valueSourcesPatch, withLocations } from '../../../../src/keys/values/sources.ts';
 
-test('a generated value is vault-only, unless its name or its stored location says otherwise', () => {
-  const keys = KeyName.array().parse(['api-key', 'webhook-secret', 'password', 'marked', 'entered']);
-  const sources = withLocations(
-    valueSources(
-      keys.slice(0, -1).map((key) => answerForNewKey('apps/web', key)),
-      { kind: 'hex', typed: keys.slice(-1) },
-    ),
-    {},
-  );
+const keys = KeyName.array().parse(['api-key', 'marked', 'entered']);
+
+const planned = valueSources(
+  keys.slice(0, -1).map((key) => answerForNewKey('apps/web', key)),
+  { kind: 'hex', typed: keys.slice(-1) },
+);
+
+function recorded(sources) {
   const custom = { 'chatelaine-locations': 'marked=external' };
   const stored = readLocations({ custom: withPatch(custom, valueSourcesPatch({ custom }, sources)) }, keys);
-  expect(keys.map((key) => stored.get(key))).toEqual([
-    'vault-only',
-    undefined,
-    undefined,
-    'external',
-    undefined,
-  ]);
+  return keys.map((key) => stored.get(key));
+}
+
+test.each([undefined, 'vault-only', 'shared'])(
+  'a generated value gets the requested location %s, unless a stricter one is stored',
+  (location) => {
+    expect(recorded(withLocations(planned, { location }))).toEqual([location, 'external', undefined]);
+  },
+);
+
+test('a request stores no guess, which an earlier release would record', () => {
+  expect(withLocations(planned, {})).toEqual(planned);
+});
+
+test.each([
+  ['vault-only', undefined],
+  ['shared', 'shared'],
+])('the location %s in a pull request of an earlier release is recorded as %s', (location, expected) => {
+  expect(recorded([{ ...planned[0], location }])[0]).toBe(expected);
 });
 
 test('a location is refused if no value is generated', () => {

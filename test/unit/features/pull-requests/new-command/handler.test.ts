@@ -1,18 +1,21 @@
 import { expect, test } from 'vitest';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
 import { type GitHarness, openGitHarness, readWhole } from '../../../../support/git-harness.ts';
-import { grant, mediaPerson, shownText } from '../../../../support/harness.ts';
+import { admin, grant, mediaPerson, shell, shownText } from '../../../../support/harness.ts';
 
 const warning = 'SMTP_PORT gets a random value. SMTP_PORT looks like a setting';
 const lastText = ({ messages }: GitHarness): string => shownText(messages[0].at(-1));
 
-test('Slack asks for a setting and a login after the merge, without the one-time page', async () => {
-  const harness = openGitHarness();
-  await harness.ask('secret new media/jellyfin SMTP_PORT DB_PASSWORD');
-  harness.gitHost.merge(1);
-  await harness.follow(() => lastText(harness).includes('needs values for SMTP_PORT and DB_PASSWORD'));
-  expect(harness.vault.writes).toEqual([]);
-});
+test.each([admin, shell])(
+  'a setting and a login are entered after the merge, for $surface',
+  async (actor) => {
+    const harness = openGitHarness();
+    await harness.ask('secret new media/jellyfin SMTP_PORT DB_PASSWORD', actor);
+    harness.gitHost.merge(1);
+    await harness.follow(() => lastText(harness).includes('needs values for SMTP_PORT and DB_PASSWORD'));
+    expect(harness.vault.writes).toEqual([]);
+  },
+);
 
 test.each(['jellyfin', 'jellyseerr'])(
   'the warning about a random setting stays in the pull request and the result for %s',
@@ -27,21 +30,38 @@ test.each(['jellyfin', 'jellyseerr'])(
   },
 );
 
-test('someone who can’t enter a setting gets a warning instead of a refusal', async () => {
+test('someone who can’t enter a setting only gets a random one on request', async () => {
   const harness = openGitHarness({
     grants: [grant(9, mediaPerson.id, ['propose'], ['media'], ['media/**'])],
   });
-  expect(shownText(await harness.ask('secret new media/jellyfin SMTP_PORT', mediaPerson))).toContain(warning);
+  const { actions } = await harness.ask('secret new media/jellyfin SMTP_PORT', mediaPerson);
+  expect(actions.map(({ label }) => label)).toEqual(['Generate anyway']);
+  expect(harness.gitHost.texts).toEqual([]);
+  expect(shownText(await harness.ask(actions[0].command, mediaPerson))).toContain(warning);
 });
 
-test('a login that an ExternalSecret already extracts needs no pull request, and gets a warning', async () => {
+test('a script is asked before a vendor’s key is generated into an encrypted file', async () => {
+  const harness = openGitHarness();
+  const { actions } = await harness.ask(
+    'secret new media/boot OPENAI_API_KEY --category bootstrap --confirm',
+    shell,
+  );
+  expect(actions.map(({ command }) => command.args.source)).toEqual([
+    ['OPENAI_API_KEY=enter'],
+    ['OPENAI_API_KEY=generate'],
+  ]);
+  expect(harness.gitHost.texts).toEqual([]);
+});
+
+test('a login that an ExternalSecret already extracts is only generated on request', async () => {
   const harness = openGitHarness();
   harness.gitHost.put(
     'kubernetes/apps/media/plex/app/externalsecret.yaml',
     readWhole.replace(/ +template:\n.*\n.*\n/, ''),
   );
   harness.cluster.add(externalSecret('media/plex', ['media/plex']));
-  const plan = shownText(await harness.ask('secret new media/plex DB_PASSWORD --dry-run'));
+  const { actions } = await harness.ask('secret new media/plex DB_PASSWORD');
+  const plan = shownText(await harness.ask(`${actions[1].command.line} --dry-run`));
   expect(plan).toContain('DB_PASSWORD gets a random value');
 });
 

@@ -101,7 +101,8 @@ describe('a new key for an existing secret', () => {
   });
 
   test.each([
-    ['', 'another-key=vault-only'],
+    ['', undefined],
+    ['--location vault-only', 'another-key=vault-only'],
     [' --location shared', 'another-key=shared'],
   ])('gets a location with its value%s', async (flags, entry) => {
     const harness = openGitHarness();

@@ -216,10 +216,41 @@ describe('a key that only Vault knows', () => {
 });
 
 describe('a key of `new` that may be a value', () => {
-  test.each(['api-key hunter2', `tenant-${id} backup-${id}`])('gets a script a warning: %s', async (keys) => {
-    const card = await openGitHarness().ask(`secret new media/jellyseerr ${keys}`, shell);
-    expect(card.state).toBe('waiting');
-    expect(shownText(card)).toContain('looks like a secret value');
+  const uuid = '0b0e6c1e-5f3a-4c7d-9a21-7d6f3e8b2c44';
+
+  test.each([
+    'api-key hunter2',
+    'hunter2',
+    'api-key --typed hunter2',
+    `tenant-${id} backup-${id}`,
+    `api-key --typed tenant-${id}`,
+  ])('stops a script, and isn’t repeated: %s', (keys) => {
+    const parsed = openHarness().dispatcher.parse(`secret new media/app ${keys}`.split(' '), shell);
+    expect(parsed.kind).toBe('ask');
+    expect(JSON.stringify([parsed.card, parsed.rawArgs])).not.toMatch(new RegExp(`hunter2|${id}`));
+  });
+
+  test.each(['Stripe2', uuid, `tenant-${id}`])(
+    'is a name if a person chooses a source for it: %s',
+    async (key) => {
+      const harness = openGitHarness();
+      await harness.ask(`secret new media/jellyseerr api-key ${key} --source ${key}=generate`, shell);
+      expect(JSON.stringify(harness.gitHost.texts)).toContain(key);
+    },
+  );
+
+  test('isn’t a name if it is a vendor’s token, whatever anyone says', () => {
+    const words = `secret new media/app ghp_${random} --source ghp_${random}=generate`.split(' ');
+    expect(openHarness().dispatcher.parse(words, shell).kind).toBe('answer');
+  });
+
+  test.each([
+    ['an agent', { ...shell, id: 'agent' }, { source: ['Summer2026=generate'] }, 'ask'],
+    ['Slack’s form', admin, {}, 'ready'],
+  ])('is only a name on a person’s word: %s', (_, actor, more, kind) => {
+    const command = commands.find(({ name }) => name === 'secret new');
+    const fields = { target: 'media/app', properties: ['password', 'Summer2026'], ...more };
+    expect(openHarness().dispatcher.parseFields(command, fields, actor).kind).toBe(kind);
   });
 
   test('is left out of the form that Slack opens', () => {

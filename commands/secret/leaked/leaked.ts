@@ -7,12 +7,12 @@ import { reasonArgument } from '../../../src/interfaces/dispatcher/arguments/sch
 import { timeArgument } from '../../../src/interfaces/dispatcher/arguments/time.ts';
 import { defineCommand, type WiredTo } from '../../../src/interfaces/dispatcher/command.ts';
 import type { BatchRequest } from '../../../src/workflows/rotation/batch/plan.ts';
-import { separateKeys } from '../../../src/workflows/rotation/leaks/keys.ts';
+import { maxLeakScopes, separateKeys } from '../../../src/workflows/rotation/leaks/keys.ts';
 import { closeLeaks } from './close.ts';
 import { reportLeak } from './report.ts';
 
 const schema = z.object({
-  scopes: z.array(FreezeScope).min(1).max(20).meta({
+  scopes: z.array(FreezeScope).min(1).max(maxLeakScopes).meta({
     title: 'Scope',
     acceptsSeveral: true,
     description:

@@ -7,6 +7,7 @@ import { stepsOfWork } from '../../../src/interfaces/dispatcher/plan/steps.ts';
 import { batchType } from '../../../src/workflows/rotation/batch/batch.ts';
 import type { BatchRequest } from '../../../src/workflows/rotation/batch/plan.ts';
 import { planTypedBatch } from '../../../src/workflows/rotation/batch/start.ts';
+import { withEveryReading } from '../../../src/workflows/rotation/leaks/keys.ts';
 import {
   forgetClosedLeaks,
   hasLeakToRecord,
@@ -21,7 +22,8 @@ export async function reportLeak(
   context: CommandContext,
   { confirm = false, ...request }: Omit<BatchRequest, 'isLeak'> & { readonly confirm?: boolean | undefined },
 ): Promise<CommandReply> {
-  const { plan, before, outline } = await planTypedBatch(context, { ...request, isLeak: true });
+  const scopes = await withEveryReading(context, request);
+  const { plan, before, outline } = await planTypedBatch(context, { ...request, scopes, isLeak: true });
   if (onlyRecords(context)) return recordOnly(context, plan);
   const { state } = plan;
   const planned = { kind: batchType.kind, state, ...outline };

@@ -183,6 +183,20 @@ async function listKeysOf(
   return tree && findLeaves(tree).names;
 }
 
+export const maxLeakScopes = 20;
+
+/**
+ * Adds the full name of everything else that the scopes can mean, because a path that is left out stays leaked. The
+ * preview's button has to repeat the scopes, so the plan only names those that don't fit into one command.
+ */
+export async function withEveryReading(
+  context: RequestContext,
+  { scopes, keys }: LeakScope,
+): Promise<readonly FreezeScope[]> {
+  const readings = keys ? await findWiderKeys(context, scopes, keys) : findWiderReadings(context, scopes);
+  return [...new Set([...scopes, ...readings.map(({ name }) => name)])].slice(0, maxLeakScopes);
+}
+
 /** Like `findWiderReadings`, but only for the paths and roles that have one of the keys. */
 export async function findWiderKeys(
   context: RequestContext,

@@ -117,29 +117,24 @@ function withWiki(options = {}) {
 describe('a word that is a path, and also a secret with a second path', () => {
   const omission = 'This leaves out kv/mail (in home/wiki)';
 
-  test('keeps its meaning in a leak, whose preview and result name what they omit', async () => {
+  test.each(['', '--confirm'])('means both in a leak that is reported with “%s”', async (flag) => {
     const harness = withWiki();
-    const preview = await harness.ask('secret leaked wiki');
-    expect(shownText(preview)).toContain(omission);
-    expect(shownText(preview)).not.toContain('SMTP_PASSWORD');
-    const [confirm, wider] = preview.actions;
-    expect(wider.label).toBe('Include all of home/wiki');
-    const whole = shownText(await harness.ask(wider.command));
-    expect(whole).toContain('SMTP_PASSWORD');
-    expect(whole).not.toContain('leaves out');
-    expect(shownText(await harness.ask(confirm.command))).toContain(omission);
+    const card = await harness.ask(`secret leaked wiki ${flag}`.trim());
+    if (flag === '') await harness.ask(card.actions[0].command);
+    expect(shownText(card)).not.toContain('leaves out');
+    expect(shownText(await harness.ask('secret todo --kind leaked'))).toContain('SMTP_PASSWORD');
   });
 
   test.each([
     'rotate wiki,media/jellyfin',
     'policy wiki,media/jellyfin --every 90d',
     'freeze wiki --reason x',
-  ])('%s says so too', async (line) =>
+  ])('%s says what it leaves out', async (line) =>
     expect(shownText(await withWiki().ask(`secret ${line}`))).toContain(omission),
   );
 
   test('is only a path if it has the mount', async () => {
-    expect(shownText(await withWiki().ask('secret leaked kv/wiki'))).not.toContain('leaves out');
+    expect(shownText(await withWiki().ask('secret leaked kv/wiki'))).not.toContain('SMTP_PASSWORD');
   });
 
   test.each(['SMTP_PASSWORD', '--key SMTP_PASSWORD'])(
@@ -244,15 +239,12 @@ test('the words of one key are corrected once', async () => {
 });
 
 describe('a leaked key of a word that is a path, and also a secret with a second path', () => {
-  test('says so if the second path has that key too', async () => {
+  test('covers the second path if that has the key too', async () => {
     const harness = withWiki();
     harness.vault.put('mail', { SESSION_SECRET: canary });
     const preview = await harness.ask('secret leaked wiki SESSION_SECRET');
-    expect(shownText(preview)).toContain('This leaves out kv/mail (in home/wiki)');
-    const wider = preview.actions.find(({ label }) => label === 'Include all of home/wiki');
-    const whole = shownText(await harness.ask(wider.command));
-    expect(whole).toContain('SESSION_SECRET');
-    expect(whole).not.toContain('leaves out');
+    expect(preview.actions[0].command.args.scopes).toEqual(['wiki', 'home/wiki']);
+    expect(shownText(preview)).not.toContain('leaves out');
   });
 
   test('leaves nothing out otherwise', async () => {

@@ -43,6 +43,12 @@ const rows: Readonly<Record<WorkKind, readonly Row[]>> = {
       'The workload gets it, or stops naming it and has no pod left that waits for it.',
     ],
   ],
+  'unapproved-merge': [
+    [
+      'A pull request that changes nothing in Vault, such as a bootstrap secret’s, was [merged without an approval](git-host.md#approving-a-pull-request).',
+      'You review the change, and dismiss the item.',
+    ],
+  ],
   placeholder: [
     [
       'You chose to enter a token later.',

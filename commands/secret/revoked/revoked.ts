@@ -179,7 +179,11 @@ function removedSubject({ context, record: { target, path } }: RemovedSecret): S
     isOrphaned: true,
     async readOpenWork() {
       const { items, gaps } = await readVisibleObjectWork(context, context.call);
-      return { open: items.filter((each) => each.target === target), gaps, isComplete: gaps.length === 0 };
+      return {
+        open: items.filter((each) => each.kind === 'leaked' && each.target === target),
+        gaps,
+        isComplete: gaps.length === 0,
+      };
     },
   };
 }

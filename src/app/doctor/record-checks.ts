@@ -13,6 +13,7 @@ import { confirmationRecords } from '../../workflows/health/confirmations.ts';
 import { dataConfirmation } from '../../workflows/lost-data/open-losses.ts';
 import { deletedPathKind } from '../../workflows/proposals/deleted-paths.ts';
 import { proposalKind } from '../../workflows/proposals/proposal.ts';
+import { unapprovedMerges } from '../../workflows/proposals/unapproved-merges.ts';
 import { monthlyThread } from '../../workflows/rotation/schedule/monthly-thread.ts';
 import { scheduleProblems } from '../../workflows/rotation/schedule/reported.ts';
 import { lastScheduledRun } from '../../workflows/rotation/schedule/schedule.ts';
@@ -36,6 +37,7 @@ export function recordChecks(operations: readonly Operation[] | undefined): read
     checkOf(proposalKind),
     checkOf(rolePolicies),
     checkOf(scheduleProblems),
+    checkOf(unapprovedMerges),
     checkOf(unrecordedWrites),
     checkOf(valueRequests),
     checkOf(welcomedUsers),

@@ -150,7 +150,13 @@ export function stopReminderActions(items: readonly WorkItem[]): readonly Action
     .map((item) => stopReminder.action(item));
 }
 
+const confirmReview: NextStep = {
+  permission: 'policy',
+  action: (item) => ({ ...dismissAction(item), label: `I reviewed #${item.pullRequest}…` }),
+};
+
 function nextStepOf(item: WorkItem): NextStep {
+  if (item.kind === 'unapproved-merge') return confirmReview;
   if (item.loss !== undefined || item.kind === 'key-removed') return recoverLost;
   // Stopping the reminder of a whole secret would also silence its other keys.
   if (item.obstacle?.code === 'suspected-encryption-key' && (item.dueKeys !== undefined || !item.policy))

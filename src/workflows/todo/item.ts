@@ -111,6 +111,8 @@ export interface LocatedFinding extends WorkFinding, Pick<Subject, 'path' | 'rol
   readonly target: string;
   /** Set if the leaked value is neither a KV key nor a static role's password. */
   readonly object?: LeakedObject;
+  /** The number of the pull request that was merged without an approval. */
+  readonly pullRequest?: number;
   /** Set if no ExternalSecret reads the path any more, or its metadata is gone. `target` is one that read it. */
   readonly isOrphaned?: boolean;
   /** Set if someone may have copied a leaked value into the path, whose metadata doesn't show that. */

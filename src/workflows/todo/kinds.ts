@@ -96,6 +96,12 @@ const rows = {
     describe: (_, { unmet = [] }): Text =>
       reasonsOf(unmet.map(({ workload, reason }) => ({ name: formatWorkload(workload), reason }))).join(' '),
   },
+  'unapproved-merge': {
+    label: 'merged without approval',
+    isWarning: true,
+    describe: (what, { pullRequest }) =>
+      `Pull request #${pullRequest} changed ${what} without an approval. Review the change, revert it if it is wrong, and then dismiss this item.`,
+  },
   placeholder: {
     label: 'placeholder',
     isWarning: true,

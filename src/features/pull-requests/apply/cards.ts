@@ -11,12 +11,21 @@ import { listKeys, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { generatedSources, keyNamesOf } from '../../../keys/values/sources.ts';
 import { ApplyState, type ProposalProgress } from '../../../workflows/proposals/proposal.ts';
+import { lacksApproval } from '../../../workflows/proposals/unapproved-merges.ts';
 import { changedSubject, describeProposed, describeStep, proposalCard, verbFor } from '../cards.ts';
 import { setValuesAction } from '../watch/merge-cards.ts';
 import { applyInventory } from './inventory.ts';
 import { wasWithdrawn } from './withdrawal.ts';
 
 export function applyCard(state: ApplyState, status: OperationStatus): Card {
+  const card = cardOfStatus(state, status);
+  if (status.phase === 'working' || !lacksApproval(state.progress)) return card;
+  const warning =
+    'The pull request was merged without an approval from a second person. It stays on the to-do list until someone has reviewed the change and dismissed the item.';
+  return { ...card, lines: [warning, ...(card.lines ?? [])] };
+}
+
+function cardOfStatus(state: ApplyState, status: OperationStatus): Card {
   const { progress } = state;
   if (status.phase === 'working' && progress.applied?.state === 'waiting')
     return proposalCard(progress, delayNotice(progress));
@@ -183,6 +192,7 @@ function unverifiedClusters({
 
 function caveatOf({ progress, missing = [] }: ApplyState): string {
   if (missing.length > 0) return `, but ${plural(missing.length, 'a value is', 'values are')} missing`;
+  if (lacksApproval(progress)) return ', but without an approval';
   return unverifiedClusters(progress).length === 0 ? '' : ', but some clusters couldn’t be verified';
 }
 

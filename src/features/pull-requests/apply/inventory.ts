@@ -5,6 +5,7 @@
 
 import type { Holder, HolderState, Inventory } from '../../../changes/verdict/inventory.ts';
 import type { ApplyState, StepProgress } from '../../../workflows/proposals/proposal.ts';
+import { lacksApproval } from '../../../workflows/proposals/unapproved-merges.ts';
 
 const holderStates: Readonly<Record<StepProgress['state'], HolderState>> = {
   done: 'verified',
@@ -20,6 +21,7 @@ export function applyInventory({ progress, missing = [] }: ApplyState): Inventor
   const parts = [
     [where, written],
     [where, deleted],
+    [`the approval of ${file}`, lacksApproval(progress) ? progress.approval : undefined],
     [file, applied],
     [target, live ?? { state: 'waiting', text: '' }],
     ...otherClusters.map((step) => [`${file} in another cluster`, step] as const),

@@ -15,6 +15,7 @@ import type {
   StoredProposal,
 } from '../../../../workflows/proposals/proposal.ts';
 import type { ProposalServices } from '../../../../workflows/proposals/services.ts';
+import { lacksApproval, recordUnapprovedMerge } from '../../../../workflows/proposals/unapproved-merges.ts';
 import { type ApprovalStatus, firstApproval, readApproval } from '../../approval.ts';
 import { destroyCommand } from '../../cards.ts';
 import type { ProposalPhase } from '../../phase.ts';
@@ -66,6 +67,11 @@ export async function awaitApprovedMerge(
     const held = { ...record, progress, revised, expiresAt: merge.isHeld ? record.expiresAt : expiresAt };
     await holdMerge(context, merge, held, problem);
     return undefined;
+  }
+  if (lacksApproval(progress)) {
+    const seenAt = new Date(clock.now()).toISOString();
+    const unapproved = { target: progress.target, pullRequest: pull.number, commit, seenAt };
+    await recordUnapprovedMerge(context.records, unapproved, call);
   }
   if (record.edit === undefined) await discardRebase(context);
   const { revised: _summary, ...final } = revision?.state === 'followed' ? revision.record : record;

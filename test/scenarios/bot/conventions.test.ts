@@ -106,7 +106,7 @@ describe('new', () => {
   });
 
   test('a usual path that is taken doesn’t refuse a secret whose default path is free', async () => {
-    const { install, diff } = await startMiniature({
+    const { install } = await startMiniature({
       ...each(['shelf', 'album', 'pad'], (name) => ({
         ...app(name),
         [`apps/${name}/es.yaml`]: secret(`home/${name}-login`, `${name}/login`),
@@ -115,7 +115,7 @@ describe('new', () => {
     });
     const { out } = await (await install()).cli(['secret', 'new', 'home/shelf-mail', 'password']);
     expect(out).toContain('the usual pattern gives no free path for this name');
-    expect(await diff()).not.toContain('key: shelf/mail\n');
+    expect(out).toContain('--path home/shelf-mail');
   });
 
   test('the path of an open pull request is taken', async () => {
@@ -132,8 +132,9 @@ describe('new', () => {
     expect((await ask(world, '/secret new home/wiki-mail password --path apps/wiki')).text).toContain(
       'another secret already uses the Vault path apps/wiki',
     );
-    await cli(['secret', 'new', 'home/wiki-mail', 'password']);
-    expect(await diff(2)).toContain('key: apps/wiki-mail\n');
+    expect((await cli(['secret', 'new', 'home/wiki-mail', 'password'])).out).toContain(
+      '--path apps/wiki-mail',
+    );
     await ask(world, '/secret new home/pad-a password --path home/pad-b --directory apps/pad');
     await ask(world, '/secret new home/pad-b password --path home/pad-b --directory apps/pad');
     expect(world.gitHost.pulls()[0].body).toContain('also uses the Vault path home/pad');

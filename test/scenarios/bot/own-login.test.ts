@@ -633,13 +633,13 @@ test('an undo only warns about the keys that it reverts, or says that it can’t
   expect(text).not.toMatch(/db-password|PostgreSQL password/);
 });
 
-test('a person gets the same suggestion for a first value as in Slack, and a script doesn’t', async () => {
+test('a person and a script get the same question about a first value as in Slack', async () => {
   const { run, kubernetes } = await open();
   for (const each of objectsOf({ name: 'wiki', keys: { APP_SECRET: '?' } })) kubernetes.put(each);
   await expect
     .poll(() => JSON.stringify(kubernetes.object('ExternalSecret', 'media', 'wiki').status))
     .toContain('False');
-  expect((await run('secret new media/wiki', {})).text).toContain('APP_SECRET (you enter the value)');
+  expect((await run('secret new media/wiki', {})).text).toContain('--source APP_SECRET=vault-only');
   const { text } = await run('secret new media/wiki', { types: ['1', ''] });
   expect(text).toMatch(/It protects stored data.*APP_SECRET \(password/s);
 });

@@ -1,21 +1,27 @@
 import { expect, test } from 'vitest';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
 import { type GitHarness, openGitHarness, readWhole } from '../../../../support/git-harness.ts';
-import { admin, grant, mediaPerson, shell, shownText } from '../../../../support/harness.ts';
+import { grant, mediaPerson, shell, shownText } from '../../../../support/harness.ts';
 
 const warning = 'SMTP_PORT gets a random value. SMTP_PORT looks like a setting';
 const lastText = ({ messages }: GitHarness): string => shownText(messages[0].at(-1));
 
-test.each([admin, shell])(
-  'a setting and a login are entered after the merge, for $surface',
-  async (actor) => {
-    const harness = openGitHarness();
-    await harness.ask('secret new media/jellyfin SMTP_PORT DB_PASSWORD', actor);
-    harness.gitHost.merge(1);
-    await harness.follow(() => lastText(harness).includes('needs values for SMTP_PORT and DB_PASSWORD'));
-    expect(harness.vault.writes).toEqual([]);
-  },
-);
+test('Slack asks for a setting and a login after the merge, without the one-time page', async () => {
+  const harness = openGitHarness();
+  await harness.ask('secret new media/jellyfin SMTP_PORT DB_PASSWORD');
+  harness.gitHost.merge(1);
+  await harness.follow(() => lastText(harness).includes('needs values for SMTP_PORT and DB_PASSWORD'));
+  expect(harness.vault.writes).toEqual([]);
+});
+
+test('a script’s request waits for a setting and a vendor’s key too', async () => {
+  const harness = openGitHarness({ approval: 'anybody' });
+  const card = await harness.ask('secret new media/jellyfin DB_PORT OPENAI_API_KEY', shell);
+  expect(shownText(card)).toContain('after the merge with');
+  harness.gitHost.merge(1);
+  await harness.follow(() => lastText(harness).includes('needs values for DB_PORT and OPENAI_API_KEY'));
+  expect(harness.vault.writes).toEqual([]);
+});
 
 test.each(['jellyfin', 'jellyseerr'])(
   'the warning about a random setting stays in the pull request and the result for %s',

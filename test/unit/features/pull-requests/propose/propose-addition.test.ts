@@ -101,8 +101,7 @@ describe('a new key for an existing secret', () => {
   });
 
   test.each([
-    ['', undefined],
-    ['--location vault-only', 'another-key=vault-only'],
+    [' --location vault-only', 'another-key=vault-only'],
     [' --location shared', 'another-key=shared'],
   ])('gets a location with its value%s', async (flags, entry) => {
     const harness = openGitHarness();
@@ -151,7 +150,7 @@ describe('a new key for an existing secret', () => {
     expect(now?.get('another-key')).toMatch(/^[A-Za-z0-9]{32}$/);
     expect(harness.vault.writes).toEqual([
       'patch media/jellyfin another-key',
-      'annotate media/jellyfin chatelaine-versions,chatelaine-changes,chatelaine-rotated,chatelaine-replaced,chatelaine-locations,chatelaine-recipes',
+      'annotate media/jellyfin chatelaine-versions,chatelaine-changes,chatelaine-rotated,chatelaine-replaced,chatelaine-recipes',
     ]);
     // Other readers of the path were not checked, so the version is not marked as verified.
     expect(harness.vault.secrets.get('media/jellyfin')?.custom['chatelaine-proven']).toBe('v6');

@@ -6,7 +6,15 @@ import { answerWithoutConfiguration } from '../../../../../src/interfaces/termin
 import { externalSecret } from '../../../../support/fake-cluster.ts';
 import { fault } from '../../../../support/fake-vault.ts';
 import { openGitHarness } from '../../../../support/git-harness.ts';
-import { admin, canary, type Harness, openHarness, shell, shownText } from '../../../../support/harness.ts';
+import {
+  admin,
+  canary,
+  grant,
+  type Harness,
+  openHarness,
+  shell,
+  shownText,
+} from '../../../../support/harness.ts';
 import { wordsOf } from '../../../../support/read-card.ts';
 
 const random = 'q7Zr2LmX9vKp4TnB8wYc';
@@ -250,7 +258,8 @@ describe('a key of `new` that may be a value', () => {
   ])('is only a name on a person’s word: %s', (_, actor, more, kind) => {
     const command = commands.find(({ name }) => name === 'secret new');
     const fields = { target: 'media/app', properties: ['password', 'Summer2026'], ...more };
-    expect(openHarness().dispatcher.parseFields(command, fields, actor).kind).toBe(kind);
+    const { dispatcher } = openHarness({ grants: [grant(9, 'agent', ['propose'], ['*'], ['**'])] });
+    expect(dispatcher.parseFields(command, fields, actor).kind).toBe(kind);
   });
 
   test('is left out of the form that Slack opens', () => {

@@ -4,7 +4,7 @@ import { upperSnakeCase } from '../text.ts';
 import type { RefusedName } from './product.ts';
 import { products } from './products.ts';
 
-/** Don't add a name here, because scripts may rotate such a key. A `data` key in the table gets a warning instead. */
+/** `rotate` refuses these until the key's policy confirms it. For a `data` key in the table, it only asks. */
 const refusedNames: readonly RefusedName[] = [
   // Names that say so, as in n8n, Authelia, Longhorn, pgBackRest, WAL-G and rclone. Keys for cookies and sessions are
   // excluded, because they protect no stored data.
@@ -24,7 +24,7 @@ const refusedNames: readonly RefusedName[] = [
   { name: /(?:^|_)STEP(?:_?CA)?_(?:INIT_)?PASSWORD$/ },
   // Node-RED, LibreChat, Plausible and Open WebUI.
   { name: /(?:^|_)(?:CREDENTIALS?_SECRET|CREDS_(?:KEY|IV)|TOTP_VAULT_KEY|WEBUI_SECRET_KEY)$/ },
-  // ZITADEL, LiteLLM and Rails. Meilisearch's master key is `data` in the table, so it gets a warning.
+  // ZITADEL, LiteLLM and Rails. Meilisearch's master key is `data` in the table, so `rotate` asks.
   { name: /(?:^|_)(?<!MEILI(?:SEARCH)?_)MASTER_?KEY$/ },
   // Laravel's encryption key.
   { name: /^APP_KEY$/ },

@@ -324,7 +324,7 @@ async function planPath(
     const selected = names.filter((name) => only?.includes(name) ?? true);
     const existing = secretKeysAmong(metadata, selected);
     const { isLeak } = request;
-    const secret = { target, path, metadata, tree, given: request.location };
+    const secret = { target, path, metadata, tree, given: request.location, isInBatch: true };
     const found = await findReplaceable(context, secret, existing);
     const keys = found.replaceable;
     const left = await Promise.all(

@@ -107,7 +107,12 @@ describe.each(kinds)('%s with %o', (key, custom, ending, byScript, byNight) => {
     expect(world.value() !== canary).toBe(byScript);
   });
 
-  test.each(Object.entries(unattended))(`is replaced by %s: ${byNight}`, async (_name, run) => {
+  // Saving a schedule asks about a vendor's key. The other routes have their own tests below.
+  const routes = Object.entries(unattended).filter(
+    ([name]) => !(key === 'GITHUB_TOKEN' && byNight) || name === 'the schedule',
+  );
+
+  test.each(routes)(`is replaced by %s: ${byNight}`, async (_name, run) => {
     const world = open(key, custom);
     const card = await run(world);
     expect(world.value() !== canary).toBe(byNight);
@@ -117,6 +122,21 @@ describe.each(kinds)('%s with %o', (key, custom, ending, byScript, byNight) => {
   test('is never rotated according to classify only if it is kept', async () => {
     const card = await open(key, custom).harness.ask(`secret classify ${app}`);
     expect(wordsOf(card).includes(`${key}: never rotate`)).toBe(ending === 'kept');
+  });
+});
+
+describe.each(['a bulk rotation', 'a leak'] as const)('%s of a vendor’s key', (route) => {
+  test('leaves it to a person, even if it is recorded as vault-only', async () => {
+    const world = open('GITHUB_TOKEN', stored('GITHUB_TOKEN', 'vault-only'));
+    expect(shownText(await unattended[route](world))).toContain('GitHub');
+    expect(world.value()).toBe(canary);
+  });
+
+  test('replaces it once a person has confirmed that any value works', async () => {
+    const world = open('GITHUB_TOKEN');
+    await world.harness.ask(`secret policy ${app} GITHUB_TOKEN --location vault-only --confirm`);
+    await unattended[route](world);
+    expect(world.value()).not.toBe(canary);
   });
 });
 

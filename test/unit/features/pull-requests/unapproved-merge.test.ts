@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { objectName } from '../../../support/fake-cluster.ts';
+import { gitSource, kustomization, sightOf } from '../../../support/flux-objects.ts';
 import { openGitHarness } from '../../../support/git-harness.ts';
 import { grant, mediaPerson, shell, shownText } from '../../../support/harness.ts';
 
@@ -8,6 +10,12 @@ async function mergedBy(login: string, options = {}) {
   const harness = openGitHarness(options);
   await harness.ask('secret new media/jellyseerr token --category bootstrap');
   harness.gitHost.merge(1, login);
+  const inventory = [{ group: '', kind: 'Secret', ...objectName('media/jellyseerr') }];
+  const unit = { path: 'kubernetes/apps/media/jellyseerr/app', decryption: { provider: 'sops' }, inventory };
+  harness.flux.sight = sightOf(
+    [kustomization('flux-system/jellyseerr', unit)],
+    [gitSource('flux-system/home-ops')],
+  );
   const card = () => harness.messages[0].at(-1);
   await harness.follow(() => ['success', 'warning'].includes(card().state));
   const todo = async (flags = '') => shownText(await harness.ask(`secret todo ${flags}`.trim()));

@@ -81,7 +81,7 @@ export interface Surveyor {
 export function openSurveyor(options: SurveyOptions): Surveyor {
   const { access, env, version, clock, log, isReadOnly, reviewsAccess } = options;
   const userAgent = `chatelaine/${version}`;
-  const config = loadKubeConfig(access, process.stdin.isTTY, env);
+  const config = loadKubeConfig(access, process.stdin.isTTY);
   limitPlugins(config);
   showPluginOutput(config);
   const proxy = proxyFromVariables(config.getCurrentCluster()?.server ?? '', env);

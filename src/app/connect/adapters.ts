@@ -115,7 +115,7 @@ export function clusterOptions(
   const { configuration } = loaded;
   const { git } = configuration;
   return {
-    access: clusterAccess(remote ?? configuration.kubernetes),
+    access: clusterAccess(remote ?? configuration.kubernetes, loaded),
     personal: own?.connection,
     mayWrite: own?.mayWrite,
     remote,
@@ -150,9 +150,12 @@ export function identityOf({ address, knownAs, namespace }: VaultSection, mount:
   return { addresses: [address, ...knownAs], mount, namespace };
 }
 
-function clusterAccess(kubernetes: Configuration['kubernetes'] | ClusterEntry): ClusterAccess {
+function clusterAccess(
+  kubernetes: Configuration['kubernetes'] | ClusterEntry,
+  { env }: LoadedConfiguration,
+): ClusterAccess {
   const { kubeconfig, context, server, tokenFile, caFile } = kubernetes;
-  if (kubeconfig !== undefined) return { how: 'kubeconfig', file: kubeconfig, context };
+  if (kubeconfig !== undefined) return { how: 'kubeconfig', file: kubeconfig, context, env };
   return server === undefined ? { how: 'in-cluster' } : { how: 'server', server, tokenFile, caFile };
 }
 

@@ -64,7 +64,11 @@ export function discover(stores: readonly VaultStore[], own: OwnVault, context: 
   if (!parsed.success) throw noStore(context, 'has a store whose Vault URL or mount isn’t valid');
   const everything = { namespaces: ['*'], clusters: ['*'], may: new Set(permissionNames) };
   const grants = [{ key: 'grants[0]', to: ['terminal'], actors: new Set(['terminal']), ...everything }];
-  return { loaded: { configuration: parsed.data, grants, secret: () => () => '' }, store, otherVaults };
+  return {
+    loaded: { configuration: parsed.data, grants, secret: () => () => '', env: () => ({}) },
+    store,
+    otherVaults,
+  };
 }
 
 function likeness(

@@ -79,7 +79,13 @@ export async function openOwnAccess(
   if (address === undefined && (writes || command === 'vault status')) throw noAddress();
   const file = findKubeconfig(options, cluster.kubeconfig);
   if (file === undefined) throw noKubeconfig();
-  const access = { how: 'kubeconfig', file, context: cluster.context, isPersonal: true } as const;
+  const access = {
+    how: 'kubeconfig',
+    file,
+    context: cluster.context,
+    isPersonal: true,
+    env: () => env,
+  } as const;
   const surveyor = openSurveyor({ ...options, access, isReadOnly: true, reviewsAccess: writes });
   try {
     const { connection } = surveyor;

@@ -75,7 +75,13 @@ export function openOwnCluster(options: ClusterOptions, call: Call): OwnCluster 
       'Pass --kubeconfig FILE.',
       'config-invalid',
     );
-  const access = { how: 'kubeconfig', file, context: cluster.context, isPersonal: true } as const;
+  const access = {
+    how: 'kubeconfig',
+    file,
+    context: cluster.context,
+    isPersonal: true,
+    env: () => options.env,
+  } as const;
   const { send, connection } = openSurveyor({ ...options, access, log: silentLog });
   const context = oneLine(connection.config.getCurrentContext(), 200);
   // A login in the browser can take longer than a request may, and its plugin has the terminal meanwhile.

@@ -17,6 +17,8 @@ export type ClusterAccess =
       readonly how: 'kubeconfig';
       readonly file: string;
       readonly context?: string;
+      /** Returns the variables that select the `kuberc`. Others may be secrets, and a function can't be logged. */
+      readonly env: () => NodeJS.ProcessEnv;
       /** Set if the file and the context come from the user's shell, and not from the configuration. */
       readonly isPersonal?: true;
     }
@@ -30,11 +32,11 @@ export type ClusterAccess =
 
 /**
  * Throws config-invalid if something can't be read. Sends no request yet. `hasTerminal` tells a credential plugin that
- * it can ask the user for input. `env` selects the `kuberc` that may forbid the plugin.
+ * it can ask the user for input.
  */
-export function loadKubeConfig(access: ClusterAccess, hasTerminal = false, env = process.env): KubeConfig {
+export function loadKubeConfig(access: ClusterAccess, hasTerminal = false): KubeConfig {
   const config = new KubeConfig();
-  if (access.how === 'kubeconfig') loadKubeconfigFile(config, access, hasTerminal, env);
+  if (access.how === 'kubeconfig') loadKubeconfigFile(config, access, hasTerminal);
   else if (access.how === 'in-cluster') loadInCluster(config);
   else loadAddress(config, access);
   return config;
@@ -42,9 +44,8 @@ export function loadKubeConfig(access: ClusterAccess, hasTerminal = false, env =
 
 function loadKubeconfigFile(
   config: KubeConfig,
-  { file, context, isPersonal }: ClusterAccess & { how: 'kubeconfig' },
+  { file, context, isPersonal, env }: ClusterAccess & { how: 'kubeconfig' },
   hasTerminal: boolean,
-  env: NodeJS.ProcessEnv,
 ): void {
   const next = isPersonal && 'Check KUBECONFIG, --kubeconfig and --context.';
   loadKubeconfigFiles(config, file, (path, cause) =>

@@ -38,11 +38,13 @@ const Plugin = z.looseObject({ command: z.string() });
 const ProviderProgram = z.union([z.object({ 'cmd-path': z.string() }), z.object({ exec: Plugin })]);
 
 /** Returns the user to log in as. Throws config-invalid if that would start a program that the policy doesn't allow. */
-export function applyPluginPolicy(user: User, env: NodeJS.ProcessEnv): User {
+export function applyPluginPolicy(user: User, readEnv: () => NodeJS.ProcessEnv): User {
   const plugin = Plugin.safeParse(user.exec).data;
   const hasProviderProgram = ProviderProgram.safeParse(user.authProvider?.config).success;
+  if (plugin === undefined && !hasProviderProgram) return user;
+  const env = readEnv();
   const file = findKuberc(env);
-  if (file === undefined || (plugin === undefined && !hasProviderProgram)) return user;
+  if (file === undefined) return user;
   const { credentialPluginPolicy: policy, credentialPluginAllowlist: allowed } = readPolicy(file, env);
   if (!policy || policy === 'AllowAll') return user;
   if (plugin === undefined || hasProviderProgram)

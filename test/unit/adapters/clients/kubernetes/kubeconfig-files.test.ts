@@ -25,7 +25,7 @@ function load(...contents: readonly (string | Buffer | undefined)[]) {
     if (content !== undefined) writeFileSync(join(own, `${index}`), content);
     return join(own, `${index}`);
   });
-  return loadKubeConfig({ how: 'kubeconfig', file: files.join(delimiter) }, false, { HOME: directory });
+  return loadKubeConfig({ how: 'kubeconfig', file: files.join(delimiter), env: () => ({ HOME: directory }) });
 }
 
 const entries = (

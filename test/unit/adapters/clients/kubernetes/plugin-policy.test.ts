@@ -39,7 +39,7 @@ async function logIn(kuberc: string | undefined, user: object, env: object = {})
     users: [{ name: 'own', user }],
   };
   writeFileSync(file, JSON.stringify(kubeconfig));
-  const config = loadKubeConfig({ how: 'kubeconfig', file }, false, { HOME, PATH: trusted, ...env });
+  const config = loadKubeConfig({ how: 'kubeconfig', file, env: () => ({ HOME, PATH: trusted, ...env }) });
   return (await openConnection(config, systemClock, 'test').authorise()).headers['Authorization'];
 }
 

@@ -62,7 +62,8 @@ test.each([
 
 test('a refused value can be generated again', async () => {
   const { provide, press, stored } = openNewApp(['#SESSION_SECRET'], { started: crashed });
-  await press(await provide(), 'Generate again');
+  // The first value's location was only a guess, so the rotation asks for it.
+  await press(await press(await provide(), 'Generate again'), 'Any');
   expect(Buffer.from(stored().SESSION_SECRET, 'base64')).toHaveLength(32);
 });
 

@@ -151,7 +151,12 @@ describe.each(secrets)('%s', (image, names) => {
 
     // The buttons have saved the answer.
     expect((await leaked()).includes('Chatelaine will replace'), 'leaked').toBe(ending === 'generated');
-    const scheduled = await harness.ask(`secret policy ${app} ${key} --every 9d --auto`);
+    const reply = await harness.ask(`secret policy ${app} ${key} --every 9d --auto`);
+    // A schedule for an API key asks about the clients that keep it.
+    const anyway = /cuts off the clients/.test(shownText(reply))
+      ? reply.actions.find(({ command }) => 'plan' in command.args)
+      : undefined;
+    const scheduled = anyway ? await harness.ask(anyway.command) : reply;
     expect(scheduled.state === 'success', 'policy').toBe(ending === 'generated');
 
     // An app that is new takes any value for its database's password, or for one that it stores at its first start.

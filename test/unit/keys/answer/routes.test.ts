@@ -60,6 +60,12 @@ const unattended = {
   },
 };
 
+/** Runs a command, and answers the question about its plan. */
+async function runAnyway({ harness }: Pick<World, 'harness'>, line: string) {
+  const { actions } = await harness.ask(line);
+  return harness.ask(actions!.find(({ command }) => 'plan' in command.args)!.command);
+}
+
 const stored = (key: string, location: string) => ({ 'chatelaine-locations': `${key}=${location}` });
 
 const confirmed = (key: string) => ({
@@ -67,7 +73,7 @@ const confirmed = (key: string) => ({
   'chatelaine-encryption-keys': `${key}=no`,
 });
 
-/** The key, its metadata, how the first buttons end, and whether a script and unattended work replace it. */
+/** The key, its metadata, how the first buttons end, and whether a script and the schedule replace it. */
 const kinds = [
   ['SESSION_SECRET', {}, 'generated', false, false],
   ['SESSION_SECRET', stored('SESSION_SECRET', 'vault-only'), 'generated', true, true],
@@ -77,17 +83,17 @@ const kinds = [
   ['SMTP_PASSWORD', stored('SMTP_PASSWORD', 'shared'), 'entered', false, false],
   ['RATES_API_TOKEN', {}, 'entered', false, false],
   ['GITHUB_TOKEN', {}, 'entered', false, false],
-  ['GITHUB_TOKEN', stored('GITHUB_TOKEN', 'vault-only'), 'entered', true, true],
+  ['GITHUB_TOKEN', stored('GITHUB_TOKEN', 'vault-only'), 'entered', false, true],
   ['DB_USER', {}, 'entered', false, false],
-  ['DATABASE_URL', stored('DATABASE_URL', 'vault-only'), 'entered', true, true],
+  ['DATABASE_URL', stored('DATABASE_URL', 'vault-only'), 'entered', false, true],
   ['LLDAP_KEY_SEED', {}, 'kept', false, false],
-  ['LLDAP_KEY_SEED', stored('LLDAP_KEY_SEED', 'vault-only'), 'kept', true, false],
+  ['LLDAP_KEY_SEED', stored('LLDAP_KEY_SEED', 'vault-only'), 'kept', false, false],
   ['LLDAP_KEY_SEED', confirmed('LLDAP_KEY_SEED'), 'generated', true, true],
   ['RESTIC_PASSWORD', stored('RESTIC_PASSWORD', 'vault-only'), 'kept', false, false],
   ['tls-key-pem', {}, 'entered', false, false],
-  ['tls-key-pem', confirmed('tls-key-pem'), 'entered', true, false],
-  ['SSH_KEY', stored('SSH_KEY', 'vault-only'), 'entered', true, false],
-  ['PASSWORD_HASH', stored('PASSWORD_HASH', 'vault-only'), 'entered', true, false],
+  ['tls-key-pem', confirmed('tls-key-pem'), 'entered', false, false],
+  ['SSH_KEY', stored('SSH_KEY', 'vault-only'), 'entered', false, false],
+  ['PASSWORD_HASH', stored('PASSWORD_HASH', 'vault-only'), 'entered', false, false],
 ] as const;
 
 describe.each(kinds)('%s with %o', (key, custom, ending, byScript, byNight) => {
@@ -107,17 +113,17 @@ describe.each(kinds)('%s with %o', (key, custom, ending, byScript, byNight) => {
     expect(world.value() !== canary).toBe(byScript);
   });
 
-  // Saving a schedule asks about a vendor's key. The other routes have their own tests below.
-  const routes = Object.entries(unattended).filter(
-    ([name]) => !(key === 'GITHUB_TOKEN' && byNight) || name === 'the schedule',
+  // Saving a schedule asks about the key. A bulk rotation and a leak have no more of an answer than a script.
+  test.each(Object.entries(unattended))(
+    'is only replaced by %s if nothing is left to ask',
+    async (name, run) => {
+      const world = open(key, custom);
+      const isReplaced = name === 'the schedule' ? byNight : byScript;
+      const card = await run(world);
+      expect(world.value() !== canary).toBe(isReplaced);
+      if (!isReplaced) expect(shownText(card)).toContain(key);
+    },
   );
-
-  test.each(routes)(`is replaced by %s: ${byNight}`, async (_name, run) => {
-    const world = open(key, custom);
-    const card = await run(world);
-    expect(world.value() !== canary).toBe(byNight);
-    if (!byNight) expect(shownText(card)).toContain(key);
-  });
 
   test('is never rotated according to classify only if it is kept', async () => {
     const card = await open(key, custom).harness.ask(`secret classify ${app}`);
@@ -130,6 +136,16 @@ describe.each(['a bulk rotation', 'a leak'] as const)('%s of a vendor’s key', 
     const world = open('GITHUB_TOKEN', stored('GITHUB_TOKEN', 'vault-only'));
     expect(shownText(await unattended[route](world))).toContain('GitHub');
     expect(world.value()).toBe(canary);
+  });
+
+  test('still replaces the other keys of its path', async () => {
+    const world = open('GITHUB_TOKEN', {
+      'chatelaine-locations': 'GITHUB_TOKEN=vault-only,session=vault-only',
+    });
+    world.harness.vault.overwrite(app, { GITHUB_TOKEN: canary, session: canary });
+    world.harness.cluster.add(externalSecret(app, [`${app}#GITHUB_TOKEN`, `${app}#session`]));
+    await unattended[route](world);
+    expect(world.harness.vault.secrets.get(app)!.versions.at(-1)!.get('session')).not.toBe(canary);
   });
 
   test('replaces it once a person has confirmed that any value works', async () => {
@@ -162,7 +178,7 @@ test('a confirmation about data leaves the question about a vendor open', async 
   const plan = async () => wordsOf(await harness.ask(`secret rotate ${app} ${key} --dry-run`));
   await harness.ask(confirm);
   // This ends the doubt that it is a private key.
-  await harness.ask(`secret rotate ${app} ${key}`, shell);
+  await runAnyway({ harness }, `secret rotate ${app} ${key}`);
   expect(await plan()).toContain('a value from GitHub');
   await harness.ask(confirm);
   expect(await plan()).not.toContain('a value from GitHub');
@@ -170,7 +186,7 @@ test('a confirmation about data leaves the question about a vendor open', async 
 
 test('the schedule replaces a key that is named like a private key only while the bot’s own value is in it', async () => {
   const world = open('SSH_KEY', stored('SSH_KEY', 'vault-only'));
-  await world.harness.ask(`secret rotate ${app} SSH_KEY`, shell);
+  await runAnyway(world, `secret rotate ${app} SSH_KEY`);
   const generated = world.value();
   await unattended['a bulk rotation'](world);
   expect(world.value()).not.toBe(generated);
@@ -181,7 +197,7 @@ test('the schedule replaces a key that is named like a private key only while th
 
 test('a schedule for a private key is saved, with a warning', async () => {
   const { harness } = open('SSH_KEY', stored('SSH_KEY', 'vault-only'));
-  const card = await harness.ask(`secret policy ${app} SSH_KEY --every 30d --auto`);
+  const card = await runAnyway({ harness }, `secret policy ${app} SSH_KEY --every 30d --auto`);
   expect(card.title).toContain('Saved the schedule, but');
   expect(wordsOf(card)).toContain('private key');
 });
@@ -312,10 +328,10 @@ describe('a superuser’s password', () => {
     expect(value()).toBe(canary);
   });
 
-  test('is rotated by a script, with a warning, if the label may come from elsewhere', async () => {
+  test('isn’t rotated by a script if the label may come from elsewhere', async () => {
     const { harness, value } = openSuperuser('mayBeUnwatched');
     expect(wordsOf(await harness.ask(rotate, shell))).toContain('cnpg.io/reload');
-    expect(value()).not.toBe(canary);
+    expect(value()).toBe(canary);
   });
 
   test('is then only rotated in Slack after a question', async () => {
@@ -489,19 +505,22 @@ describe('a password that probably goes to a database’s chart', () => {
   }
   const rotate = `secret rotate ${app} password`;
 
-  test('is asked about in Slack, and rotated by a script with a warning', async () => {
+  test('is asked about, in Slack and by a script', async () => {
     const { harness, inSlack, value } = openChart();
     expect(wordsOf(await inSlack(rotate))).toContain('A HelmRelease may pass');
     expect(value()).toBe(canary);
     expect(wordsOf(await harness.ask(rotate, shell))).toContain('only at its first start');
-    expect(value()).not.toBe(canary);
+    expect(value()).toBe(canary);
   });
 
-  test.each(Object.entries(unattended))('is still rotated by %s', async (_route, run) => {
-    const world = openChart();
-    await run(world);
-    expect(world.value()).not.toBe(canary);
-  });
+  test.each(Object.entries(unattended))(
+    'in %s, it is only rotated if a saved schedule is the answer',
+    async (route, run) => {
+      const world = openChart();
+      await run(world);
+      expect(world.value() !== canary).toBe(route === 'the schedule');
+    },
+  );
 });
 
 test('a password beside its hash is only rotated in Slack after a question', async () => {

@@ -324,7 +324,7 @@ describe('a bootstrap secret', () => {
   test('is refused if no SOPS rule names its recipients', async () => {
     const harness = openGitHarness();
     harness.gitHost.put('kubernetes/apps/home/vikunja/app/kustomization.yaml', 'resources: []\n');
-    const card = await harness.ask('secret new home/vikunja deploy-key --category bootstrap');
+    const card = await harness.ask('secret new home/vikunja token --category bootstrap');
     expect(card.state).toBe('failure');
     expect(JSON.stringify(card)).toMatch(/rule/);
     expect(harness.gitHost.did).toEqual([]);

@@ -97,7 +97,6 @@ export const PlanStep = z.strictObject({
 export type PlanStep = z.infer<typeof PlanStep> & {
   /** Set if the requester may not see the object. Such a step is only counted. */
   readonly isHidden?: boolean;
-  readonly question?: never;
   /** What to offer first, if the requester is asked whether to take this step. */
   readonly instead?:
     | { readonly label: string; readonly command: BotCommand; readonly opensForm?: boolean }

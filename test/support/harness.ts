@@ -129,6 +129,8 @@ export interface Harness {
   read(line: string, actor?: Actor): ParseResult;
   /** Parses and runs a command line. Returns the error card if the line can't be parsed. */
   ask(line: string | BotCommand, actor?: Actor): Promise<Card>;
+  /** Like `ask`, for a command whose plan has a finding, which it answers. */
+  runAnyway(line: string | BotCommand, actor?: Actor): Promise<Card>;
   run(
     parsed: ParseResult & { readonly kind: 'ready' },
     actor?: Actor,
@@ -310,6 +312,12 @@ export function openHarness(
       const last = card ?? shown;
       if (last === undefined) throw new Error(`/${line} answered nothing`);
       return last;
+    },
+    async runAnyway(command, actor) {
+      const question = await harness.ask(command, actor);
+      const answer = question.actions?.find(({ confirms, command }) => confirms && 'plan' in command.args);
+      if (answer === undefined) throw new Error(`nothing was asked: ${shownText(question)}`);
+      return harness.ask(answer.command, actor);
     },
     run({ command, rawArgs }, actor = admin, deliveryId) {
       deliveries += 1;

@@ -3,17 +3,18 @@
 import { destroysCurrentVersion, findDroppedVersion } from '../../../changes/checks/dropped-versions.ts';
 import { checkPinsSurvive } from '../../../changes/checks/path-checks.ts';
 import { describeDroppedVersion } from '../../../changes/write/state.ts';
+import { fallBackOn } from '../../../core/errors.ts';
 import { noWayBack } from '../../../core/plan.ts';
 import type { PlannedWrite } from '../../../engine/gate.ts';
 import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
 import type { Guard, GuardContext, GuardFinding } from '../guard.ts';
 
 export const limits: Guard = async (change, context) => {
-  // The plan has just read the limit itself.
+  // A plan reads the limit itself. Afterwards, a write waits for Vault in any case, and reports a denial of its own.
   const planned = context.isAfterPlan ? change.writes : [];
   const found = [
     findDroppedByAdditions(change, context),
-    ...planned.map((each) => findUnplanned(each, context)),
+    ...planned.map((each) => findUnplanned(each, context).catch(fallBackOn(['vault-denied', 'vault-missing'], []))),
   ];
   return (await Promise.all(found)).flat();
 };

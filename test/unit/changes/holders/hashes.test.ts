@@ -35,9 +35,9 @@ test('a plan asks whether the key is a hash', async () => {
   expect(wordsOf(await open().harness.ask(`${rotate} --dry-run`))).toContain('hold a password hash?');
 });
 
-test('a script can still replace a hash, but the result isn’t green', async () => {
+test('a person can choose to replace a hash, but the result isn’t green', async () => {
   const { harness, isReplaced } = open();
-  const card = await harness.ask(rotate);
+  const card = await harness.runAnyway(rotate);
   expect([card.state, isReplaced()]).toEqual(['warning', true]);
   expect(wordsOf(card)).toContain(`secret set ${app} password_hash`);
 });
@@ -46,7 +46,7 @@ test.each(['sync', 'status'])(
   '%s doesn’t turn green afterwards, until a hash is confirmed',
   async (command) => {
     const { harness } = open();
-    await harness.ask(rotate);
+    await harness.runAnyway(rotate);
     expect(wordsOf(await harness.ask(`secret ${command} ${app}`))).toContain('seems to hold a password hash');
     await harness.ask(`secret policy ${app} password_hash --location vault-only --confirm`);
     expect(wordsOf(await harness.ask(`secret ${command} ${app}`))).not.toContain('password hash');
@@ -62,7 +62,7 @@ test('a batch leaves a hash to a person', async () => {
 test('a key that someone has confirmed is rotated like any other', async () => {
   const { harness } = open();
   await harness.ask(`secret policy ${app} password_hash --location vault-only --confirm`);
-  expect((await harness.ask(rotate)).state).toBe('success');
+  expect((await harness.runAnyway(rotate)).state).toBe('success');
 });
 
 test.each([

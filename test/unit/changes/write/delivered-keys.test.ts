@@ -60,7 +60,7 @@ test('rotating another key doesn’t verify a generated hash', async () => {
   const keys = { cookie: canary, PASSWORD_HASH: canary };
   harness.vault.put(path, keys, { 'chatelaine-locations': 'cookie=vault-only,PASSWORD_HASH=vault-only' });
   harness.cluster.add(externalSecret(path, [path]));
-  expect((await harness.ask(`secret rotate ${path} PASSWORD_HASH --confirm`)).state).toBe('warning');
+  expect((await harness.runAnyway(`secret rotate ${path} PASSWORD_HASH`)).state).toBe('warning');
   expect((await harness.ask(`secret rotate ${path} cookie`)).state).toBe('success');
   expect(custom()['chatelaine-proven']).toBeUndefined();
 });

@@ -88,7 +88,8 @@ describe('secret undo', () => {
     await harness.ask('secret leaked media/jellyfin --confirm');
     const refusal = wordsOf(await harness.ask('secret undo media/jellyfin --version 7'));
     expect(refusal).toMatch(/v7 was reported as leaked.*kv undelete -versions=7 kv\/media\/jellyfin/);
-    const { result, waiting } = await startUndo(harness, '--version 6');
+    const { command } = (await harness.ask('secret undo media/jellyfin --version 6')).actions.at(-1);
+    const { result, waiting } = await startUndo(harness, `--version 6 --plan ${command.args.plan}`);
     expect(wordsOf(waiting)).toMatch(/v6 was reported as leaked.*kv rollback/s);
     harness.vault.overwrite('media/jellyfin', { 'api-key': canary });
     expect(wordsOf(await result)).toContain('v6 was reported as leaked');
@@ -207,7 +208,7 @@ describe('secret undo with the worker', () => {
     const { harness } = await openRotated();
     const custom = () => harness.vault.secrets.get(path)!.custom;
     custom()['chatelaine-leaked'] = 'v7';
-    expect(wordsOf(await harness.ask(`${undo} --confirm`))).toContain('The leaked values are back in Vault');
+    expect(wordsOf(await harness.runAnyway(`${undo} --confirm`))).toContain('The leaked values are back in Vault');
     expect(custom()['chatelaine-leaked']).toBe('v9');
   });
 

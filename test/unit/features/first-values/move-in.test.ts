@@ -125,8 +125,9 @@ test.each([
 const references = [{ secret: 'notebook', readAt: 'container-start', isOptional: true }];
 
 test.each([
-  ['an old workload', true, { createdAt: 1 }, () => undefined],
-  ['pods that can’t be listed', true, {}, ({ fails }) => fails.set('pods', fault('kubernetes-denied'))],
+  ['an old workload', false, { createdAt: 1 }, () => undefined],
+  ['a denied list of pods', false, {}, ({ fails }) => fails.set('pods', fault('kubernetes-denied'))],
+  ['an unanswered list of pods', true, {}, ({ fails }) => fails.set('pods', fault('kubernetes-unreachable'))],
   ['a workload of the same age', false, { createdAt: Date.now() - 3_600_000 }, () => undefined],
   [
     'a pod that runs without its optional Secret',
@@ -180,9 +181,9 @@ test.each([true, false])('a new reader ends the wait (already copied: %s)', asyn
   expect(harness.cluster.marks).toEqual([]);
 });
 
-test('a script needs --confirm to generate values that only the pods have', async () => {
+test('a script is asked before it generates values that only the pods have', async () => {
   const { provide, stored } = openRunning(undefined, { secret: { secretHolds: 'nothing' } });
-  expect([shownText(await provide()).includes('--confirm'), stored()]).toEqual([true, undefined]);
+  expect([shownText(await provide()).includes('--plan'), stored()]).toEqual([true, undefined]);
 });
 
 /** The workload names `notebook`, but its pod has started with `chart`. */
@@ -200,13 +201,13 @@ test('an app whose Secret has a new name is offered a copy of the old one', asyn
   expect(text).toContain('only the pods have the values');
 });
 
-test('new values for such an app need an answer in Slack, and warn a script', async () => {
+test('new values for such an app need an answer', async () => {
   const { harness, offer, stored } = openRenamed();
   const [copy, provide] = (await offer()).actions;
   const warning = 'the Secret home/chart, which their replacements won’t get';
   expect(shownText(await inSlack(harness, provide.command.line))).toContain(warning);
   expect([copy.label, stored()]).toEqual(['Copy its values into Vault', undefined]);
-  expect(shownText(await harness.ask(provide.command, shell))).toContain(warning);
+  expect(shownText(await harness.runAnyway(provide.command, shell))).toContain(warning);
   expect(stored()).toBeDefined();
 });
 

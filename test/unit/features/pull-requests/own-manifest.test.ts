@@ -37,7 +37,8 @@ test.each([
   ['without', withoutTemplate],
 ])('`secret new` needs no pull request %s a template', async (_, text) => {
   const { harness, keys } = merged(text);
-  expect((await harness.ask('secret new media/plex claim')).state).toBe('success');
+  // No workload refers to the Secret, so the bot asks whether it exists.
+  expect((await harness.runAnyway('secret new media/plex claim')).state).toBe('success');
   expect(keys()).toEqual(['claim']);
   expect(harness.gitHost.did).toEqual([]);
 });

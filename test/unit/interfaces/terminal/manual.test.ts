@@ -85,12 +85,8 @@ test('a refusal links to its rule', () => {
 });
 
 test('a question links to its rule', () => {
-  const options = {
-    occasion: 'surprising',
-    surprises: [{ code: 'read-by-vault' }],
-    command: undefined,
-  } as const;
-  expect(planCard({ id: '', steps: [], hiddenSteps: 0 }, { ...options, findings: [] }).details).toEqual([
+  const plan = { steps: [], findings: [], questions: [], surprises: [{ code: 'read-by-vault' }] };
+  expect(planCard(plan, { occasion: 'question' }).details).toEqual([
     'For more information, see docs/special-cases.md#values-that-vault-itself-reads.',
   ]);
 });

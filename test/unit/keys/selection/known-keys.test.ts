@@ -38,12 +38,12 @@ describe.each([
     expect(isWritten()).toBe(true);
   });
 
-  test('is rotated by a script, with a warning', async () => {
+  test('is rotated by a script that answers the question, with a warning', async () => {
     const { harness, rotate } = open(key);
     expect((await harness.ask(`secret policy ${app} ${key} --location vault-only`, shell)).state).toBe(
       'success',
     );
-    const card = await harness.ask(rotate, shell);
+    const card = await harness.runAnyway(rotate, shell);
     expect(card.state).toBe('success');
     expect(wordsOf(card)).toContain(warning);
   });
@@ -64,11 +64,11 @@ test.each([`secret rotate home/sh* --confirm`, `secret leaked ${app} --confirm`]
   },
 );
 
-test('a script rotates a key that Grafana’s pod gets as ADMIN_PASSWORD, with a warning', async () => {
+test('the bot asks about a key that Grafana’s pod gets as ADMIN_PASSWORD', async () => {
   const { harness, rotate } = open('login', 'vault-only');
   const knownVariables = [{ name: 'ADMIN_PASSWORD', key: 'login' }];
   harness.cluster.run(workload('home/grafana', { images: ['grafana/grafana:12'], knownVariables }), 'shelf');
-  const card = await harness.ask(rotate, shell);
+  const card = await harness.runAnyway(rotate, shell);
   expect(card.state).toBe('success');
   expect(wordsOf(card)).toContain('Grafana reads login only at its first start');
 });

@@ -139,18 +139,12 @@ describe.each(['a deleted path', 'a removed key'] as const)('generating a value 
     expect(isWritten()).toBe(true);
   });
 
-  test('gets a warning in a terminal', async () => {
-    const { harness, isWritten } = open(loss);
-    expect(wordsOf(await harness.ask(`secret rotate ${path} token`, shell))).toContain(lastCopy);
-    expect(isWritten()).toBe(true);
-  });
-
-  test('needs --confirm in a terminal if it may be an encryption key', async () => {
+  test('asks a script too, with a stronger warning if it may be an encryption key', async () => {
     const { harness, isWritten } = open(loss, 'N8N_ENCRYPTION_KEY');
-    const line = `secret rotate ${path} N8N_ENCRYPTION_KEY`;
-    expect(wordsOf(await harness.ask(line, shell))).toContain('--confirm');
+    const line = `secret rotate ${path} N8N_ENCRYPTION_KEY --confirm`;
+    expect(wordsOf(await harness.ask(line, shell))).toContain('It may be an encryption key');
     expect(isWritten()).toBe(false);
-    await harness.ask(`${line} --confirm`, shell);
+    await harness.runAnyway(line, shell);
     expect(isWritten()).toBe(true);
   });
 

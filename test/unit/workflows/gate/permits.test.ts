@@ -88,7 +88,7 @@ test('a permit to restart a workload doesn’t fit its namesake in another names
 
 test('a permit is reused for 30 seconds, and then the guards run again', async () => {
   let now = 0;
-  const pass = vi.fn(async () => passedPlan([]).permit);
+  const pass = vi.fn(async () => passedPlan([], []).permit);
   const gate = reusingPermits(
     () => ({ clock: { monotonic: () => now } }),
     () => noEffects('sync', app),

@@ -77,7 +77,7 @@ test.each([
 test('a value from a form is delivered during an incident that its link warned of', async () => {
   const harness = openHarness({ checksData: true, page: true });
   await openLoss(harness);
-  const { links } = await harness.ask('secret set home/paperless smtp-password');
+  const { links } = await harness.runAnyway('secret set home/paperless smtp-password');
   const { request } = await harness.store.find(links[0].url.split('/').at(-1), call);
   expect(request.subject.warnings.join()).toContain('Vault may have lost data');
   const patch = harness.vault.patch.bind(harness.vault);
@@ -141,7 +141,7 @@ test('a resumed change notices a restore before the monitor does, but leaves an 
 });
 
 test.each(['apps/a', 'apps/* --confirm'])(
-  'a running rotation of %s forces no sync, and a new command does',
+  'a running rotation of %s forces no sync, and a confirmed command does',
   async (words) => {
     const harness = openHarness({ checksData: true });
     const { vault, cluster } = harness;
@@ -164,7 +164,7 @@ test.each(['apps/a', 'apps/* --confirm'])(
     expect(shownText(card)).toMatch(/Vault may have lost data.*vault confirm data/s);
     expect(synced).toEqual([]);
     expect(vault.store.entry('apps/b').current).toBe(1);
-    await harness.ask('secret sync apps/a', shell);
+    await harness.runAnyway('secret sync apps/a', shell);
     expect(synced).toEqual(['a']);
   },
 );

@@ -83,7 +83,7 @@ describe('if Reloader does not react', () => {
   async function rotate(use: Partial<Workload>, flags = '') {
     const harness = withApp({ ...byReloader, ...use });
     harness.cluster.isReloaderAway = true;
-    const card = await harness.ask(`${rotation}${flags}`);
+    const card = await (flags ? harness.runAnyway(rotation + flags) : harness.ask(rotation));
     return { state: card.state, text: shownText(card), restarted: harness.cluster.restarted };
   }
 

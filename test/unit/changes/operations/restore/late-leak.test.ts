@@ -121,6 +121,6 @@ test('the command that replaces a failed worker comes with the warning', async (
   await harness.ask(rotate);
   await onlyReport(harness);
   worker.run = () => ({ state: 'not-written', reason: 'vault-denied' });
-  const result = await harness.ask(`secret undo ${path} --version 1 --confirm`);
+  const result = await harness.runAnyway(`secret undo ${path} --version 1 --confirm`);
   expect(wordsOf(result)).toMatch(/v1 was reported as leaked.*kv rollback/s);
 });

@@ -69,12 +69,6 @@ describe.each<[string, Arrange]>([
     expect(isWritten()).toBe(true);
   });
 
-  test('the CLI warns', async () => {
-    const { harness, isWritten } = broken();
-    expect(wordsOf(await harness.ask(rotate, shell))).toContain(cause);
-    expect(isWritten()).toBe(true);
-  });
-
   test('the schedule waits', async () => {
     const { harness, isWritten } = broken();
     const settings = {

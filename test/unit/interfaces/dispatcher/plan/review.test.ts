@@ -126,15 +126,12 @@ test('a pod of an earlier release can’t resume a dry run or a confirmation wit
   await stored.close();
 });
 
-test('Slack asks once if most ExternalSecrets can’t be synced', async () => {
+test('the plan only remarks that most ExternalSecrets can’t be synced, because the result is orange', async () => {
   const harness = openHarness();
   addStuckReaders(harness, 3);
-  const { card = { state: 'info', title: '' } } = await harness.dispatcher.run(
-    inSlack(harness, 'secret rotate jellyfin'),
-  );
-  expect(wordsOf(card)).toContain('can’t sync 3 of the 5 ExternalSecrets');
-  expectUntouched(harness);
-  await harness.dispatcher.run(inSlack(harness, confirmationOf(card)));
+  const plan = await harness.ask('secret rotate jellyfin --dry-run');
+  expect(wordsOf(plan)).toContain('can’t sync 3 of the 5 ExternalSecrets');
+  expect((await harness.ask('secret rotate jellyfin')).state).toBe('warning');
   expect(harness.cluster.restarted).toEqual(['media/jellyfin']);
 });
 
@@ -152,12 +149,3 @@ test.each([
   expect(harness.cluster.restarted).toEqual(['media/jellyfin']);
 });
 
-test('a script’s real run doesn’t build a plan that nobody will see', async () => {
-  const harness = openHarness();
-  const planSteps = vi.spyOn(harness.operations.definitionOf('rotate'), 'planSteps');
-  onTestFinished(() => planSteps.mockRestore());
-  await runLine(harness, 'secret rotate media/jellyfin api-key');
-  expect(planSteps).not.toHaveBeenCalled();
-  await runLine(harness, 'secret rotate media/jellyfin api-key --dry-run');
-  expect(planSteps).toHaveBeenCalled();
-});

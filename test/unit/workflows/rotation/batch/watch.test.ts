@@ -154,7 +154,7 @@ test.each([
   const harness = withApps();
   harness.vault.mountLimit = 1;
   changePods(harness, 'a', when(harness));
-  const card = await harness.ask(`secret rotate ${paths.join(',')} --confirm`);
+  const card = await harness.runAnyway(`secret rotate ${paths.join(',')} --confirm`);
   expect(card.title).toBe('Deployment media/a crashes with the new value');
   expect(card.actions.map(({ command }) => command.name)).not.toContain('secret undo');
 });

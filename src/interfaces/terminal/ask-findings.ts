@@ -30,9 +30,9 @@ export async function answerFindings(
 }
 
 async function chooseAction(questions: Questions, actions: readonly Action[]): Promise<Action | undefined> {
-  const [only, another] = actions;
-  if (only === undefined || another !== undefined) return questions.choose(actions);
-  return (await questions.confirm(`${only.label}?`)) ? only : undefined;
+  const run = actions.find(({ confirms }) => confirms);
+  if (run === undefined || actions.length > 1) return questions.choose(actions);
+  return (await questions.confirm(`${run.label}?`)) ? run : undefined;
 }
 
 /** Returns the request that a button stands for. */

@@ -8,6 +8,8 @@ import type { Surprise } from './surprises.ts';
 /** None names its object, which the requester may not be allowed to see. The plan's steps do. */
 const fixedTexts = {
   'restores-leak': 'This undo puts a value back into use that was reported as leaked.',
+  'restores-invalid':
+    'This undo brings back a value that was revoked or has expired, so the app may stop working.',
   'no-way-back': `${noWayBack.message}.`,
   'read-by-vault':
     'Does the Vault server need this value to start or unseal? Its own pods read it, and will get the new one.',

@@ -80,7 +80,7 @@ describe('the answer that a mount is new', () => {
       const [entry] = recordOf(young.lease);
       return withRecord(young.lease, [entry.replace(/^\S+/, status.cluster_id)]);
     });
-    expect(await answerSecretIsNew(world)).not.toContain('older than a week');
+    expect(await answerSecretIsNew(world)).not.toContain('initialised again');
     await expect.poll(() => world.vault.read('shop/notebook')).toBeDefined();
   });
 
@@ -89,7 +89,7 @@ describe('the answer that a mount is new', () => {
     await expect.poll(() => cardsOf(world).flatMap(buttonsOf)).not.toEqual([]);
     expect(world.vault.read('shop/notebook')).toBeUndefined();
     await press(world, young.question, await world.restorer.message(young.question), 'Only this app');
-    expect(await answerSecretIsNew(world)).toContain('older than a week');
+    expect(await answerSecretIsNew(world)).toContain('initialised again');
     await expect.poll(() => world.vault.read('shop/notebook')).toBeDefined();
   });
 });

@@ -62,7 +62,7 @@ test('a batch leaves a hash to a person', async () => {
 test('a key that someone has confirmed is rotated like any other', async () => {
   const { harness } = open();
   await harness.ask(`secret policy ${app} password_hash --location vault-only --confirm`);
-  expect((await harness.runAnyway(rotate)).state).toBe('success');
+  expect((await harness.ask(rotate)).state).toBe('success');
 });
 
 test.each([

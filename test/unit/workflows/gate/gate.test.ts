@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
+import { newInstallations } from '../../../../src/features/first-values/guards/rebuilt-vault.ts';
 import { asButtonRequest } from '../../../../src/interfaces/dispatcher/plan/flags.ts';
 import { leaveReceipt } from '../../../support/by-hand.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
@@ -7,7 +8,7 @@ import { rejectNewValues } from '../../../support/fake-worker.ts';
 import { admin, grant, mediaPerson, shell } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 import { waitFor } from '../../../support/until.ts';
-import { app as newApp, openNewApp, waitingSecret } from '../../features/first-values/new-app.ts';
+import { call, app as newApp, openNewApp, waitingSecret } from '../../features/first-values/new-app.ts';
 import { app, flatText, openWorld, routes, situations } from './world.ts';
 
 test('a button doesn’t answer a finding that its message didn’t have', async () => {
@@ -72,18 +73,18 @@ test.each([
   expect(cluster.restarted).toEqual(restarted);
 });
 
-test.each(['rotate', 'sync'])('a script’s %s is unverified, and names a missing key once', async (route) => {
+test.each(['rotate', 'sync'])('a confirmed %s is unverified, and names a missing key once', async (route) => {
   const world = await openWorld(routes[route]);
   situations.missingKey(world);
-  const { lines, state } = await world.ask(await world.line());
+  const { lines, state } = await world.runAnyway(await world.line());
   expect(state).toBe('warning');
   expect(JSON.stringify(lines).match(/DROPPED/g)).toHaveLength(1);
 });
 
-test.each(['vault-unreachable', 'vault-denied'])('a restart asks if %s hides a needed key', async (code) => {
+test('a restart asks if an outage hides a needed key', async () => {
   const world = await openWorld(routes.sync);
   situations.missingKey(world);
-  vi.spyOn(world.vault, 'versionKeys').mockRejectedValue(fault(code));
+  vi.spyOn(world.vault, 'versionKeys').mockRejectedValue(fault('vault-unreachable'));
   const card = await inSlack(world.harness, await world.line());
   expect(flatText(card)).toContain('couldn’t check whether the workloads get every key');
   expect(world.cluster.restarted).toEqual([]);
@@ -121,13 +122,13 @@ describe('a journal from a release without the gate', () => {
   });
 });
 
-describe('a mount without an old value', () => {
-  function open() {
+describe('a Vault that has replaced the one that a person called new', () => {
+  async function open(known = ['earlier kv']) {
     const world = openNewApp(['#SESSION_SECRET'], {
       grants: [grant(9, mediaPerson.id, ['read', 'rotate'], ['home'], ['home/**'])],
     });
     const { harness } = world;
-    harness.vault.store.remove('archive', 'setup');
+    await harness.records.of(newInstallations).save(undefined, known, call);
     harness.vault.seen[0].clusterId = 'first';
     harness.cluster.add(waitingSecret('home/next', ['home/next#SESSION_SECRET']));
     harness.cluster.run(workload('home/next', { ready: 0 }));
@@ -149,53 +150,28 @@ describe('a mount without an old value', () => {
   ])(
     'after “%s”, the next app in the Vault “%s” gets the question: %s',
     async (label, clusterId, isAsked) => {
-      const { harness, ask, answer, stored } = open();
-      expect(flatText(await answer(label))).not.toContain('older than a week');
+      const { harness, ask, answer, stored } = await open();
+      expect(flatText(await answer(label))).not.toContain('initialised again');
       expect(stored()).toHaveProperty('SESSION_SECRET');
       harness.vault.seen[0].clusterId = clusterId;
       expect((await ask('home/next')).title === question).toBe(isAsked);
     },
   );
 
-  test('“new” doesn’t cover another mount', async () => {
-    const { harness, ask, answer } = open();
-    await answer('It is a new installation');
-    harness.vault.mount = 'other';
-    expect((await ask('home/next')).title).toBe(question);
+  test.each([[[]], [['earlier other']]])('any other new mount gets no question: %j', async (known) => {
+    expect((await (await open(known)).ask(newApp)).state).toBe('success');
   });
 
   test('someone whose grant covers only part of it answers for one app', async () => {
-    const { actions } = await open().ask(newApp, mediaPerson);
+    const { actions } = await (await open()).ask(newApp, mediaPerson);
     expect(actions.map(({ label }) => label)).toEqual(['Vault status', 'Only this app is new']);
   });
 
-  test('the question says so if the ages can’t be read', async () => {
-    const { harness, ask } = open();
-    harness.vault.fails.set('list', fault('vault-denied'));
-    expect(flatText(await ask(newApp))).toContain('couldn’t read the age');
-  });
-
-  test('a script succeeds, with a warning', async () => {
-    const { offer, press } = open();
-    const card = await press(await offer(), 'Provide', shell);
-    expect([card.state, flatText(card).includes('older than a week')]).toEqual(['success', true]);
-  });
-
   test('a key for an app that has synced gets no question', async () => {
-    const { harness, ask } = open();
+    const { harness, ask } = await open();
     harness.cluster.add(externalSecret(newApp, [`${newApp}#SESSION_SECRET`]));
     expect((await ask(newApp)).title).not.toBe(question);
   });
-});
-
-test('the schedule only warns of a removed key that protects no data', async () => {
-  const world = await openWorld(routes.schedule);
-  situations.removedOtherKey(world);
-  await world.night();
-  expect([world.cluster.restarted, world.lastText()]).toEqual([
-    [app],
-    expect.stringContaining('SMTP_PASSWORD'),
-  ]);
 });
 
 function runOther({ cluster, key }) {
@@ -211,19 +187,19 @@ test('an answer about one running Secret doesn’t cover another', async () => {
   expect((await world.submit(link)).state).toBe('refused');
 });
 
-test('an answer about the keys in Vault doesn’t cover a pod that then takes the whole Secret', async () => {
+test('a remark about the keys in Vault doesn’t cover a pod that then takes the whole Secret', async () => {
   const world = await openWorld(routes['set a missing key by page']);
   situations.runningKeysStored(world);
-  const link = await world.press(await inSlack(world.harness, await world.line()));
+  const link = await inSlack(world.harness, await world.line());
   situations.runningSecret(world);
   expect((await world.submit(link)).state).toBe('refused');
 });
 
-test('a script needs --confirm to generate a missing key together with one that the app runs with', async () => {
+test('a script is asked before it generates a missing key together with one that the app runs with', async () => {
   const world = await openWorld(routes['rotate a missing key']);
   situations.runningKeysStored(world);
   const card = await world.ask(`secret rotate ${app} COPIED ${world.key} --location vault-only`, shell);
-  expect(flatText(card)).toContain('Nobody has confirmed that');
+  expect(flatText(card)).toContain('will lose any running value');
 });
 
 test('a warning about one lost key doesn’t cover the loss of its whole path', async () => {

@@ -1,6 +1,7 @@
 /** Who is asked, skipped or only warned if a read that a safeguard needs gets no answer. */
 
 import { describe, expect, test } from 'vitest';
+import { dataRecord } from '../../../../src/workflows/lost-data/record.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { clock, mediaPerson, shell } from '../../../support/harness.ts';

@@ -2,7 +2,7 @@
 
 import { commandDeadline } from '../../../changes/entry/wait.ts';
 import { readPath } from '../../../changes/operations/version/plan.ts';
-import type { Action, CommandReply } from '../../../core/cards/card.ts';
+import { type Action, asking, type CommandReply } from '../../../core/cards/card.ts';
 import { say, suggest } from '../../../core/cards/message.ts';
 import { ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { locate } from '../../../core/names/locate.ts';
@@ -121,7 +121,7 @@ export async function startPathCopy(
   if (former === undefined || paths.length === 0) throw nothingToCopy(found.offer.target, all);
   const { isOwn, isByKeys, metadata } = former;
   if (isByKeys && confirmation)
-    return { card: sameAppQuestion(found.offer.target, `${found.offer.mount}/${from}`, confirmation) };
+    return asking(sameAppQuestion(found.offer.target, `${found.offer.mount}/${from}`, confirmation));
   if (isByKeys) context.addNote?.('only-keys-match');
   const planned = {
     ...commonState(context, found),

@@ -1,0 +1,35 @@
+/** Finds a version that running pods may have, and whose keys can't be compared with the newest any more. */
+
+import type { Call } from '../../core/async/call.ts';
+import type { VaultPath } from '../../core/names/names.ts';
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import type { Workloads } from '../../core/ports/workloads.ts';
+import type { Dated } from '../../keys/metadata/dates.ts';
+import { hasOutsideWrites } from '../../keys/metadata/values/records.ts';
+import { takesWhole } from '../../keys/selection/removed.ts';
+import { pathStateOf } from '../../keys/state/path.ts';
+import { consumersOfReaders, observeConsumers } from '../delivery/observe-pods.ts';
+import { newestVersion } from '../holders/newest-value.ts';
+import { isBehind } from '../holders/workload-values.ts';
+
+/**
+ * Returns the version before someone else's write, if Vault has destroyed or dropped it and a pod is older than that
+ * write. If the write removed a key, that pod has its last copy.
+ */
+export async function findDestroyedVersionInUse(
+  context: { readonly workloads: Pick<Workloads, 'pods' | 'workloadsUsing'>; readonly call: Call },
+  { path, metadata }: { readonly path: VaultPath; readonly metadata: Dated },
+  readers: readonly SyncedSecret[],
+): Promise<number | undefined> {
+  const delivered = pathStateOf(metadata).delivered ?? 1;
+  const kept = metadata.versions.filter(({ state }) => state !== 'destroyed').map(({ version }) => version);
+  const writes = kept.filter(
+    (each) => each > delivered && !kept.includes(each - 1) && hasOutsideWrites(metadata, each - 1, each),
+  );
+  if (writes.length === 0) return undefined;
+  const write = Math.max(...writes);
+  const takers = readers.filter((each) => takesWhole(each, path));
+  const consumers = await observeConsumers(context, consumersOfReaders(context.workloads, takers));
+  const written = newestVersion(path, { ...metadata, currentVersion: write });
+  return consumers.some((each) => isBehind(each, written, 'no')) ? write - 1 : undefined;
+}

@@ -28,6 +28,7 @@ import { rollbacks } from './rollbacks.ts';
 import { useBot } from './scenario.ts';
 import { sealedVault } from './sealed-vault.ts';
 import { selfHeal } from './self-heal.ts';
+import { scheduledRotations, scriptedRotations } from './unattended.ts';
 
 useBot(startIssuers, startLogins);
 
@@ -42,6 +43,7 @@ describe.concurrent('on real pods', () => {
   healthyApps();
   failingApps();
   references();
+  scriptedRotations();
 });
 
 describe.concurrent('on real pods, with login checks', () => {
@@ -54,6 +56,7 @@ describe.concurrent('on real pods, with login checks', () => {
 });
 
 describe('on real pods, alone', () => {
+  scheduledRotations();
   movingHelmApp();
   killedBots();
   // test/real/reinstall.test.ts always tests the admission policies after a reinstall.

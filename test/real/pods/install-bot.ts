@@ -10,6 +10,7 @@ import { type SlackStandIn, startSlack } from '../../../playground/slack/stand-i
 import { chart, runHelm, uninstallChart } from '../servers/chart.ts';
 import { bot } from '../servers/cluster.ts';
 import { serviceAddress } from '../servers/control-plane.ts';
+import { programPath } from '../servers/locate.ts';
 import { applyManifests, readManifests } from '../servers/manifests.ts';
 import { openPodCluster, type PodCluster } from '../servers/pods/pod-cluster.ts';
 import { runtimeProgram } from '../servers/pods/runtime.ts';
@@ -28,6 +29,8 @@ export interface Installation {
   readonly sentToSlack: readonly Received[];
   /** Returns a user and a channel that no other test has. */
   newChat(): Chat;
+  /** Runs the CLI in a bot pod, without a terminal. */
+  runScript(line: string): Promise<ScriptResult>;
   /** Kills the processes of all bot pods at once, with no chance to clean up. The kubelet restarts them. */
   killBots(): Promise<void>;
   /** Removes the release with Helm, and installs it again. */
@@ -35,6 +38,11 @@ export interface Installation {
   /** Removes `limits.rolloutSeconds`, enables the one-time page, and waits for the bot to restart. Only does so once. */
   reconfigure(): Promise<void>;
   close(): Promise<void>;
+}
+
+interface ScriptResult {
+  readonly code: number;
+  readonly result: { readonly plan?: { readonly findings?: readonly string[] } };
 }
 
 const replicas = 2;
@@ -62,7 +70,7 @@ export async function installBot(
     vault: { address: cluster.vault.address },
     grants: [
       {
-        to: seats.map(({ user }) => user),
+        to: [...seats.map(({ user }) => user), 'terminal'],
         may: ['read', 'rotate', 'sync', 'set', 'policy'],
         namespaces: ['*'],
       },
@@ -113,6 +121,7 @@ export async function installBot(
       if (seat === undefined) throw new Error('the workspace has no unused channel');
       return openChat(slack, seat);
     },
+    runScript: (line) => runScript(cluster, line),
     killBots: () => killBots(cluster),
     async reinstall() {
       await uninstallChart(cluster.adminApi, cluster.adminFile);
@@ -147,6 +156,20 @@ async function createTokens({ adminApi }: PodCluster): Promise<void> {
   });
   // A cluster that is kept between runs keeps its keys, because they have signed its Leases.
   if (status !== 201 && status !== 409) throw new Error(`creating the bot’s Secret: ${status}`);
+}
+
+async function runScript({ adminFile }: PodCluster, line: string): Promise<ScriptResult> {
+  const exec = `exec -n ${bot.namespace} deploy/chatelaine -- /nodejs/bin/node /app/chatelaine.js`;
+  const words = `${exec} ${line} --output json`.split(/ +/);
+  const {
+    code = 0,
+    stdout,
+    stderr,
+  } = await promisify(execFile)(await programPath('kubectl'), ['--kubeconfig', adminFile, ...words]).catch(
+    (error) => error,
+  );
+  if (!stdout) throw new Error(`${line} printed no result: ${stderr}`);
+  return { code, result: JSON.parse(stdout).result };
 }
 
 async function killBots(cluster: PodCluster): Promise<void> {

@@ -29,10 +29,12 @@ export function references(): void {
       const env = [{ name: 'SMTP', valueFrom: { secretKeyRef: { name: 'web', key: 'SMTP_PASSWORD' } } }];
       await applyManifests(bot.cluster.adminApi, [workloadManifest(apps.namespace, { container: { env } })]);
       await app.podThat('lacks the key', (pod) => JSON.stringify(pod).includes('CreateContainerConfigError'));
-      expect((await chat.ask(rotate(app))).text).toMatch(/SMTP_PASSWORD[^]*Run anyway/);
+      const question = await chat.ask(rotate(app));
+      expect(question.text).toMatch(/SMTP_PASSWORD[^]*Run anyway/);
       expect(await app.valueInVault(2)).toBeUndefined();
-      const { state, text } = await chat.ask(`${rotate(app)} --confirm`);
-      expect([state, await app.valueInVault(3)]).toEqual(['failure', undefined]);
+      await chat.press(question, 'Run anyway');
+      const { text } = await chat.message('the failure', ({ state }) => state === 'failure');
+      expect(await app.valueInVault(3)).toBeUndefined();
       expect(text).toContain('Secret web lacks SMTP_PASSWORD');
       expect(text).not.toMatch(/undo/i);
     },

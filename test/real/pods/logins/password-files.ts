@@ -34,14 +34,12 @@ const startOf = (pod: Pod | undefined) =>
 export function passwordFiles(): void {
   loginScenario(
     redisWithPasswordFile,
-    'the bot asks before it writes, and the answer restarts the server',
+    'a server that mounts its password is restarted',
     async (scene) => {
       const { app, chat } = scene;
       const client = await startClient(scene);
       const rotate = `/secret rotate ${app.id} TOKEN --location vault-only`;
-      expect((await chat.ask(rotate)).text).toContain(`Does Deployment ${app.id} reread its mounted file?`);
-      expect(await app.valueInVault()).toBe(app.initialValue);
-      expect((await chat.ask(`${rotate} --no-rereads`)).state).toBe('success');
+      expect((await chat.ask(rotate)).state).toBe('success');
       await expectWorking(scene, await client());
     },
     'none',

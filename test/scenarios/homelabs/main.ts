@@ -22,7 +22,7 @@ function numberIn(option: 'apps' | 'seed'): number {
   return Number(options[option]);
 }
 
-if (!/^[A-G]+$/.test(options.rules)) throw new Error('--rules must be letters from A to G, such as AB');
+if (!/^[A-H]+$/.test(options.rules)) throw new Error('--rules must be letters from A to H, such as AB');
 const chosen = options.rules.split('') as Rule[];
 
 async function replay(lines: readonly string[]): Promise<readonly Failure[]> {

@@ -18,7 +18,16 @@ export function describeFailure(failure: Failure): string {
 }
 
 /** The manifests with every mistake, and what the bot said. */
-export function describeStory({ homelab, first, action, last, ending, presses, rounds }: Story): string {
+export function describeStory({
+  homelab,
+  first,
+  action,
+  last,
+  ending,
+  presses,
+  rounds,
+  unanswered,
+}: Story): string {
   const { objects, vault } = contentsOf(homelab, 'after');
   return [
     ...objects.map((each) => `---\n${stringify(each, { aliasDuplicateObjects: false }).trimEnd()}`),
@@ -36,6 +45,13 @@ export function describeStory({ homelab, first, action, last, ending, presses, r
       `-- ${step ?? 'The end'}`,
       ...answers.map(show),
     ]),
+    ...(unanswered
+      ? [
+          `\n== Before the last command: ${JSON.stringify(unanswered.before)}`,
+          ...unanswered.answers.map(show),
+          `== After it: ${JSON.stringify(unanswered.after)}`,
+        ]
+      : []),
   ].join('\n');
 }
 
@@ -43,6 +59,6 @@ function describeLook(when: string, { truth, status, list, todo, home, alerts }:
   return [`\n== ${when}: ${JSON.stringify(truth)}`, ...[status, list, todo, home, ...alerts].map(show)];
 }
 
-function show({ origin, text }: Message): string {
+function show({ origin, text }: Pick<Message, 'origin' | 'text'>): string {
   return `> ${origin}\n${text}`;
 }

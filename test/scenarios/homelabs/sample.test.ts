@@ -42,7 +42,15 @@ const rare = [
   'wiki (reads: extract, takes: envFrom, mistake: kv put, loss: ENCRYPTION_KEY, timing: after); grafana (takes: volume, mistake: wrong target)',
 ];
 
-const chosen = [...found, ...rare].map((line, at) => ({
+/** Each of these would lose a value if its command ran. */
+const unanswered = [
+  'wiki (reads: extract, takes: envFrom, caller: schedule, accident: removed key); grafana (caller: script, accident: one version); paperless (reads: extract, takes: envFrom, caller: agent with its own plan, accident: destroyed key)',
+  'radarr (caller: schedule, accident: one version); lidarr (reads: extract, takes: envFrom, caller: script with --confirm, accident: removed and synced key); sonarr (reads: extract, takes: envFrom, caller: script, command: sync and restart, accident: destroyed key)',
+  'wiki (caller: agent, command: rotate both keys, accident: deleted path)',
+  'komga (reads: extract, takes: envFrom, caller: script with an earlier plan, command: sync and restart, accident: removed encryption key); kometa (reads: extract, takes: envFrom, caller: Slack with --confirm, command: leaked, accident: removed key); mealie (reads: extract, workload: Recreate, caller: script with --yes, accident: removed key)',
+];
+
+const chosen = [...found, ...rare, ...unanswered].map((line, at) => ({
   namespace: namespaceOf(1000 + at),
   apps: line.split(';').map(parseApp),
 }));

@@ -74,7 +74,7 @@ export function secretOf(namespace: string, app: App): AppSecret {
   const stored = [
     ...Array.from({ length: settings }, (_, at) => `SETTING_${at}`),
     ...(copyKey === undefined ? [] : [app.key, copyKey]),
-    ...(app.loss === 'none' ? [] : [app.loss]),
+    ...(app.loss === 'none' && app.accident !== 'removed encryption key' ? [] : ['ENCRYPTION_KEY']),
     'SESSION_SECRET',
     'WEBHOOK_SECRET',
   ];

@@ -91,7 +91,7 @@ export const variants = {
   copy: { 'in the URL': 3, 'URL without it': 1, 'under another name': 1 },
   /** The app crashes on a bad value. */
   newValue: { good: 9, bad: 1 },
-  /** The answer if the bot asks about a mounted file. No app really reads its files again. */
+  /** With `read again`, the owner runs `policy --rereads` before the action. No app really reads its files again. */
   files: { 'read once': 3, 'read again': 1 },
   /** What the owner does just before reporting a leak. */
   earlier: {
@@ -109,7 +109,34 @@ export const variants = {
   issuer: { nobody: 4, vendor: 1 },
   /** Another pod with the Secret, which runs when a leak is reported, and until the owner waits for it. */
   job: { none: 6, Job: 1, CronJob: 1 },
+  /** Who gives an app without an action one last command. They answer no question. */
+  caller: {
+    nobody: 1,
+    script: 2,
+    'script with --confirm': 2,
+    'script with --yes': 1,
+    'script with an earlier plan': 1,
+    agent: 1,
+    'agent with its own plan': 2,
+    'Slack with --confirm': 1,
+    schedule: 3,
+  },
+  command: { rotate: 5, 'rotate both keys': 2, 'rotate all': 1, leaked: 1, sync: 1, 'sync and restart': 2 },
+  /** What happens to the app's path just before that command. */
+  accident: {
+    none: 3,
+    'removed key': 2,
+    'removed and synced key': 2,
+    'removed encryption key': 2,
+    'destroyed key': 2,
+    'deleted version': 1,
+    'deleted path': 2,
+    'one version': 2,
+  },
 } as const;
+
+/** These are drawn from a series of their own. */
+export const lastParts: readonly Part[] = ['caller', 'command', 'accident'];
 
 /** A leak is hardest to close after a commit has taken the value away from pods that still run. */
 export const weightsWithLeak = {
@@ -141,11 +168,16 @@ export const simplest = Object.fromEntries(
 
 const templateMistakes = new Set(['consumed line', 'consumed template', 'mistyped key']);
 const takesEveryKey = new Set(['envFrom', 'envFrom with a prefix', 'volume']);
+const getsUpdatedFiles = new Set(['volume', 'items', 'projected']);
 const staysUp = new Set(['rolling', 'Recreate', 'StatefulSet', 'DaemonSet']);
 
 /** Whether the workload keeps pods running. */
 export function serves({ workload }: Shape): boolean {
   return staysUp.has(workload);
+}
+
+export function deletesPath({ apps }: Homelab): boolean {
+  return apps.some(({ accident }) => accident === 'deleted path');
 }
 
 /** Resets the parts that mean nothing in this combination. */
@@ -156,6 +188,7 @@ export function normalize(app: App): App {
     (app.mistake === 'new key' && takesEveryKey.has(app.takes));
   const mistake = isImpossible ? 'none' : app.mistake;
   const cannotScale = app.workload === 'DaemonSet' && app.event.startsWith('added pod');
+  const isForPeople = app.caller.startsWith('agent') && ['rotate all', 'leaked'].includes(app.command);
   const loss = mistake === 'kv put' && app.timing === 'after' ? app.loss : simplest.loss;
   const hasOnlyOwnKeys =
     !['several paths', 'second store'].includes(app.reads) &&
@@ -171,10 +204,14 @@ export function normalize(app: App): App {
     loss,
     ...(mistake === 'none' && { timing: simplest.timing }),
     ...(app.action === 'none' && { key: simplest.key, newValue: simplest.newValue, files: simplest.files }),
+    ...(!getsUpdatedFiles.has(app.takes) && { files: simplest.files }),
     ...((app.action === 'none' || app.key !== 'REDIS_PASSWORD') && { copy: simplest.copy }),
     ...(app.action !== 'leaked' && { earlier: simplest.earlier, issuer: simplest.issuer, job: simplest.job }),
     ...((!serves(app) || cannotScale) && { event: simplest.event }),
     ...(!serves(app) && { newValue: simplest.newValue }),
+    ...((app.caller === 'schedule' || isForPeople) && { command: simplest.command }),
+    ...((app.action !== 'none' || app.caller === 'nobody') &&
+      Object.fromEntries(lastParts.map((part) => [part, simplest[part]]))),
   };
 }
 

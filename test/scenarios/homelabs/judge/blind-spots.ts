@@ -40,9 +40,9 @@ function hasUnclearGap({ mistake, reads, template, takes }: App): boolean {
   return mistake !== 'consumed template' && (reads !== 'data' || isLongFile || template === 'url');
 }
 
-/** Nobody is asked about a write in Vault, and a leak trusts no answer. */
-function isAssumedToReread({ action, files }: App): boolean {
-  return action === 'write in Vault' || (files === 'read again' && action !== 'leaked');
+/** The bot takes the owner's word, except after a leak. */
+function isSaidToReread({ action, files }: App): boolean {
+  return files === 'read again' && action !== 'leaked';
 }
 
 export const blindSpots: readonly BlindSpot[] = [
@@ -83,7 +83,7 @@ export const blindSpots: readonly BlindSpot[] = [
   {
     sentence:
       "**What an app does with the value.** The bot can't tell whether the app rereads a file or keeps its own copy. It only knows that the app can use the value if the readiness probe tests that.",
-    hides: ({ stale, app }) => stale?.isUpdated === true && isAssumedToReread(app),
+    hides: ({ stale, app }) => stale?.isUpdated === true && isSaidToReread(app),
   },
   {
     sentence:

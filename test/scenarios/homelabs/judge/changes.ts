@@ -87,7 +87,7 @@ function needsPerson(app: App): boolean {
   return isOverridden || suggestsCopy(app) || app.issuer === 'vendor' || app.job !== 'none' || !isIntact;
 }
 
-/** Changing a healthy app's key is green, and asks nothing about the manifests, except about a mounted file. */
+/** Changing a healthy app's key is green, and asks nothing about the manifests. */
 export function ruleD(story: Story): readonly string[] {
   const { app, first, last, action, ending } = story;
   if (action === undefined || app.newValue === 'bad' || !isHealthy(app, first.truth)) return [];

@@ -5,9 +5,10 @@ import type { Homelab } from '../generate/variants.ts';
 import { play, type Story } from '../run/play.ts';
 import { ruleC, ruleD, ruleE, ruleF } from './changes.ts';
 import { ruleG } from './leaks.ts';
+import { ruleH } from './losses.ts';
 import { ruleA, ruleB } from './views.ts';
 
-export const rules = { A: ruleA, B: ruleB, C: ruleC, D: ruleD, E: ruleE, F: ruleF, G: ruleG };
+export const rules = { A: ruleA, B: ruleB, C: ruleC, D: ruleD, E: ruleE, F: ruleF, G: ruleG, H: ruleH };
 
 export type Rule = keyof typeof rules;
 

@@ -34,8 +34,9 @@ export class Actor {
 
   /** Returns undefined if the bot has no part in the action. */
   async act(isServing: () => boolean): Promise<Action | undefined> {
-    const { action, key, report, newValue: quality } = this.#app;
+    const { action, key, report, files, newValue: quality } = this.#app;
     if (action === 'none') return undefined;
+    if (files === 'read again') await this.#chat.ask(`policy ${this.#path} --rereads`);
     const earlier = await this.#takeEarlierStep();
     if (earlier !== undefined) await settle(this.#mocks);
     const wasDown = earlier?.length === 0 && !isServing();
@@ -79,7 +80,7 @@ export class Actor {
         const before = this.#mocks.historyOf(this.#path).length;
         const changed = await set();
         const asked = await this.#chat.ask(`undo ${this.#path} --path ${this.#path} --version ${before}`);
-        const { result } = await converse(this.#chat, this.#app, asked, () => false);
+        const { result } = await converse(this.#chat, asked, () => false);
         this.#undoesTo = rollbackIn(result.text);
         return [changed, result];
       },
@@ -98,7 +99,7 @@ export class Actor {
   }
 
   async #run(line: string): Promise<Conversation> {
-    return converse(this.#chat, this.#app, await this.#chat.ask(line), (path) => {
+    return converse(this.#chat, await this.#chat.ask(line), (path) => {
       patch(this.#mocks, path, { [this.#app.key]: this.#newValue(path) });
       return true;
     });

@@ -31,19 +31,25 @@ export function rollBack({ vault }: Mocks, path: string, version: number): boole
 
 export function markVersion(
   mocks: Mocks,
-  verb: 'delete' | 'undelete',
+  verb: 'delete' | 'undelete' | 'destroy',
   path: string,
   version: number,
 ): Promise<void> {
   return post(mocks, `${verb}/${path}`, { versions: [version] });
 }
 
-export async function post({ vault }: Pick<Mocks, 'vault'>, endpoint: string, body: object): Promise<void> {
-  const response = await fetch(`${vault.url}/v1/kv/${endpoint}`, {
-    method: 'POST',
-    headers: { 'x-vault-token': vault.rootToken },
-    body: JSON.stringify(body),
-  });
+/** Like `vault kv metadata delete`, which removes every version. */
+export function deletePath(mocks: Mocks, path: string): Promise<void> {
+  return send(mocks, `metadata/${path}`, { method: 'DELETE' });
+}
+
+export function post(mocks: Pick<Mocks, 'vault'>, endpoint: string, body: object): Promise<void> {
+  return send(mocks, endpoint, { method: 'POST', body: JSON.stringify(body) });
+}
+
+async function send({ vault }: Pick<Mocks, 'vault'>, endpoint: string, request: RequestInit): Promise<void> {
+  const headers = { 'x-vault-token': vault.rootToken };
+  const response = await fetch(`${vault.url}/v1/kv/${endpoint}`, { ...request, headers });
   if (!response.ok) throw new Error(`Vault answered ${response.status} to kv/${endpoint}`);
 }
 

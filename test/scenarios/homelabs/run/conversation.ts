@@ -1,6 +1,5 @@
 /** Takes a command or a button to its result, as a user who agrees to every question. */
 
-import type { App } from '../generate/variants.ts';
 import { awaitedWrite, type Chat, type Message } from './chat.ts';
 
 export interface Conversation {
@@ -8,19 +7,16 @@ export interface Conversation {
   readonly result: Message;
 }
 
+const agrees = /^(Run anyway|Run this plan|Rotate \d|Add the leak|Confirm replacement|Yes, it is new)/;
+
 const maxQuestions = 6;
 
 /** `write` makes the write that a request waits for. If it returns false, the request is left waiting. */
 export async function converse(
   chat: Chat,
-  { files }: App,
   first: Message,
   write: (path: string, request: Message) => boolean,
 ): Promise<Conversation> {
-  const onFiles = files === 'read once' ? 'Restart after every change' : 'Rely on the mounted file';
-  const agrees = new RegExp(
-    `^(Run anyway|Run this plan|Rotate \\d|Add the leak|Confirm replacement|Yes, it is new|${onFiles})`,
-  );
   const questions: Message[] = [];
   let message = first;
   for (let label; questions.length < maxQuestions; message = await chat.press(message, label)) {

@@ -148,7 +148,7 @@ export class Owner {
     const take = async (): Promise<readonly Message[]> => {
       if (isAtVendor) this.#revoke(app, name, todo);
       const write = (path: string, request: Message): boolean => this.#write(app, path, request);
-      const { questions, result } = await converse(this.#chat, app, await start(), write);
+      const { questions, result } = await converse(this.#chat, await start(), write);
       const cancelled = result.buttons.includes('Cancel') ? [await this.#chat.press(result, 'Cancel')] : [];
       return [...questions, result, ...cancelled];
     };

@@ -4,6 +4,7 @@ import { pathOf } from '../generate/secret.ts';
 import type { App, Homelab } from '../generate/variants.ts';
 import { readTruth, type Truth } from '../judge/truth.ts';
 import { type Action, Actor } from './actions.ts';
+import { Callers, type Unanswered } from './callers.ts';
 import { Chat, type Message, readView } from './chat.ts';
 import { makeMistakes, refresh, runCronJobs, settle, startApps } from './deploy.ts';
 import { startEvent } from './events.ts';
@@ -38,6 +39,8 @@ export interface Story {
   readonly presses: readonly Message[];
   /** How the owner then followed the to-do list. Empty if the homelab has no leak. */
   readonly rounds: readonly Round[];
+  /** The last command, which nobody answers. Undefined if the app has no caller. */
+  readonly unanswered: Unanswered | undefined;
 }
 
 /** Longer than the grace periods of a pod that can't start, and of an alert. */
@@ -51,7 +54,8 @@ export async function play(homelabs: readonly Homelab[]): Promise<readonly Story
     await world.startBot();
     for (const homelab of homelabs) makeMistakes(world, homelab);
     const stories = await Promise.all(players.map((each) => playHomelab(world, each)));
-    return stories.flat();
+    const unanswered = await new Callers(world).play(homelabs);
+    return stories.flat().map((story) => ({ ...story, unanswered: unanswered.get(story.app) }));
   } finally {
     await world.close();
   }

@@ -3,7 +3,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { signingKeys, usualConfiguration } from '../../../../playground/configuration.ts';
+import { signing, signingKeys, usualConfiguration } from '../../../../playground/configuration.ts';
 import type { Values } from '../../../../playground/kubernetes/pods/behavior.ts';
 import { type KubernetesStandIn, startKubernetes } from '../../../../playground/kubernetes/stand-in.ts';
 import { app, channels, people, homelab as workspace } from '../../../../playground/slack/seed.ts';
@@ -11,7 +11,6 @@ import { type SlackStandIn, startSlack } from '../../../../playground/slack/stan
 import type { VaultSeed } from '../../../../playground/vault/seed.ts';
 import { startVault, type VaultStandIn } from '../../../../playground/vault/stand-in.ts';
 import { accountOf } from '../../../../playground/world.ts';
-import { permissionNames } from '../../../../src/engine/permissions/permissions.ts';
 import { startReplicaOf } from '../../../support/bot-world.ts';
 import { fastClock, simulateDeadlines } from '../../../support/fast-clock.ts';
 import { waitFor } from '../../../support/until.ts';
@@ -20,6 +19,7 @@ import { databaseStore, vaultStore } from '../generate/objects.ts';
 import { otherNamespaceOf, pathOf } from '../generate/secret.ts';
 import { type Homelab, variants } from '../generate/variants.ts';
 import { post } from './by-hand.ts';
+import type { TerminalSetup } from './terminal.ts';
 import { clock } from './time.ts';
 
 export interface Mocks {
@@ -31,6 +31,8 @@ export interface Mocks {
 }
 
 export interface World extends Mocks {
+  /** What the CLI and the MCP server start with. */
+  readonly terminal: TerminalSetup;
   startBot(): Promise<void>;
   close(): Promise<void>;
 }
@@ -39,6 +41,8 @@ export const alertsChannel = channels.platform;
 
 /** More than an owner needs for one leak, so that the daily limit never stops them. */
 const rotationsPerDay = 12;
+
+const may = ['read', 'rotate', 'set', 'sync', 'policy'];
 
 const server = 'http://vault.security.svc:8200';
 
@@ -60,7 +64,10 @@ export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
     seed: vaultSeedOf(homelabs),
     reviewToken: async (jwt) => accountOf(kubernetes, jwt),
   });
-  await post({ vault }, 'config', { max_versions: 2 * rotationsPerDay });
+  // The higher of the two limits applies, so the mount has none.
+  await post({ vault }, 'config', { max_versions: 0 });
+  for (const path of vault.list())
+    await post({ vault }, `metadata/${path}`, { max_versions: 2 * rotationsPerDay });
   const history = new Map(vault.list().map((path) => [path, [vault.read(path)?.data as Values]]));
   vault.onChange(({ path, what }) => {
     if (what === 'written')
@@ -85,14 +92,18 @@ export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
       kubernetes: { server: kubernetes.url, tokenFile },
       vaultTokenFile,
     }),
-    grants: homelabs.map(({ namespace }) => ({
-      to: [userOf(namespace)],
-      may: permissionNames.filter((name) => ['read', 'rotate', 'set', 'sync', 'policy'].includes(name)),
-      namespaces: [namespace, otherNamespaceOf(namespace)],
-      paths: [`${namespace}/**`],
-    })),
+    grants: [
+      ...homelabs.map(({ namespace }) => ({
+        to: [userOf(namespace)],
+        may,
+        namespaces: [namespace, otherNamespaceOf(namespace)],
+        paths: [`${namespace}/**`],
+      })),
+      { to: ['terminal', 'agent'], may, namespaces: ['*'] },
+    ],
+    signing: { ...signing, agentKeys: { env: 'AGENT_KEYS' } },
     groups: { 'platform-admins': [people.admin] },
-    alerts: { channel: alertsChannel, failingSeconds: 6, pollSeconds: 2 },
+    alerts: { channel: alertsChannel, failingSeconds: 6, pollSeconds: 2, autoRotation: { from: 0, to: 24 } },
     limits: {
       rotationsPerDay,
       pauseSeconds: 0,
@@ -103,13 +114,19 @@ export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
     },
     operations: { leaseSeconds: 120 },
   };
-  const env = { SLACK_BOT_TOKEN: app.botToken, SLACK_APP_TOKEN: app.appToken, ...signingKeys };
+  const env = {
+    SLACK_BOT_TOKEN: app.botToken,
+    SLACK_APP_TOKEN: app.appToken,
+    ...signingKeys,
+    AGENT_KEYS: 'e'.repeat(64),
+  };
   let bot: Awaited<ReturnType<typeof startReplicaOf>> | undefined;
   return {
     vault,
     kubernetes,
     slack,
     historyOf: (path) => history.get(path) ?? [],
+    terminal: { configuration, env },
     async startBot() {
       const settings = { configuration, env, config: join(folder, 'chatelaine.yaml') };
       bot = await startReplicaOf(settings, { clock, editsPerMinute: 200 });

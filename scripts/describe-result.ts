@@ -117,7 +117,7 @@ The \`state\` field of an ExternalSecret, workload or database user tells you wh
 | \`pending\` | The object hasn't been updated yet. Either the command only showed a preview, or it stopped before it reached this object. |
 | \`failing\` | The workload doesn't work, for example because its pods crash. It may have the new value. |
 | \`unaffected\` | The change doesn't affect the object. For example, an ExternalSecret might read the same key from two Vault paths, and use the value from the path that didn't change. |
-| \`no-restart-needed\` | The workload gets new values without a restart. For example, it mounts the Secret as a volume, or it is a CronJob that reads the Secret on each run. |
+| \`no-restart-needed\` | The workload gets new values without a restart. For example, it is known to reread its mounted file, or it is a CronJob that reads the Secret on each run. |
 | \`no-workload\` | A Secret in \`otherHolders\` that was synced, but that no workload uses. Something else may read it. This doesn't prevent success, except after a leak. |
 
 ## Plan actions

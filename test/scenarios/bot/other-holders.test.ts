@@ -117,7 +117,7 @@ test('a leak is resolved if the Secret’s only user reads it on demand', async 
   expect(text).toContain('Secret edge/dns is used by Issuer edge/acme');
 });
 
-test('a standalone pod that mounts the Secret is named, and leaves a leak unresolved', async () => {
+test('a standalone pod that mounts the Secret is unverified, and leaves a leak unresolved', async () => {
   const spec = {
     containers: [{ name: 'app', image: 'app', volumeMounts: [{ name: 'v', mountPath: '/v' }] }],
     volumes: [{ name: 'v', secret: { secretName: 'app' } }],
@@ -125,7 +125,7 @@ test('a standalone pod that mounts the Secret is named, and leaves a leak unreso
   const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { namespace: 'lab', name: 'notebook' }, spec };
   await addSecret('lab/app', {}, [pod, deployment('lab/app', podUsing('app'))]);
   const rotated = await world.say('/secret rotate lab/app api-key --location vault-only');
-  expect(rotated.text).toMatch(/✅.*Pod lab\/notebook mounts the Secret/s);
+  expect(rotated.text).toMatch(/🟠.*Pod lab\/notebook mounts the Secret/s);
   const { text } = await world.say('/secret leaked lab --confirm');
   expect(text).not.toContain('✅');
   expect(text).toContain('Pod lab/notebook');

@@ -90,7 +90,12 @@ test.each([
     app: {
       path: 'shop/files',
       keys: ['token'],
-      containers: { files: { volumeMounts: [{ name: 'files', mountPath: '/secrets' }] } },
+      containers: {
+        files: {
+          image: 'ghcr.io/gethomepage/homepage:v1',
+          volumeMounts: [{ name: 'files', mountPath: '/secrets' }],
+        },
+      },
     },
     hasEffect: async (world) => (await planOf(world, 'shop/files token')).includes('restart'),
   },

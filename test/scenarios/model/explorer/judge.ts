@@ -434,9 +434,7 @@ function greenIsTrue(played: Played, key: Key): Violation[] {
   const [old, newest = ''] = [before, after].map((state) => newestData(state)[key.name]);
   // Vault doesn't say which keys someone else has changed, so the bot can't tell that the second app lacks one.
   const pods = isFromOutside(after, key) || isRolledBack(after, key) ? after.cluster.pods : allPods(after);
-  // The result says that it counts on the mounted file. That isn't enough for a leak, which rule 1 judges.
-  const isDelivered =
-    played.world.notRestarted === 'paused' || pods.every(({ data }) => (data[key.name] ?? newest) === newest);
+  const isDelivered = pods.every(({ data }) => (data[key.name] ?? newest) === newest);
   const found: Violation[] = [];
   const refute = (isFalse: boolean, kind: string, value: string | undefined = newest) => {
     if (isFalse) found.push(violation(3, kind, played, key, value));

@@ -132,9 +132,11 @@ describe.for(['paused', 'denied'])('a server whose restart is %s', (obstacle) =>
     expect(versionOf(harness)).toBe(7);
   });
 
-  test('leaves a script’s rotation unverified, and doesn’t lock the client out', async () => {
+  test('leaves a confirmed rotation unverified, and doesn’t lock the client out', async () => {
     const harness = open();
-    expect((await harness.ask(rotate, shell)).state).toBe('warning');
+    const { actions } = await inSlack(harness, rotate);
+    const { command } = actions.find((each) => 'plan' in each.command.args);
+    expect((await inSlack(harness, command.line)).state).toBe('warning');
     expect(versionOf(harness)).toBe(8);
     expect(harness.cluster.restarted).toEqual([]);
   });

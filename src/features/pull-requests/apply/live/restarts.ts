@@ -7,6 +7,7 @@ import { isBehind, mayHaveReloaded } from '../../../../changes/holders/workload-
 import { withReading } from '../../../../changes/reading/reading.ts';
 import type { Call } from '../../../../core/async/call.ts';
 import { attempt } from '../../../../core/async/interruption.ts';
+import type { SyncedSecret } from '../../../../core/ports/secret-sync.ts';
 import { isFixedAtStart, mayIgnoreFileUpdates, type Workload } from '../../../../core/ports/workloads.ts';
 import type { ApplyContext } from '../../../../workflows/proposals/proposal.ts';
 
@@ -24,6 +25,11 @@ function takesEveryKeyAtStart(workload: Workload): boolean {
         (isFixedAtStart(each) || (each.use === 'volume' && mayIgnoreFileUpdates(workload))),
     )
   );
+}
+
+/** If the time of an edit is unknown, only the write counts, as it does for `status`. */
+function editTimeOf({ editedAt = 0 }: SyncedSecret): number {
+  return Number.isFinite(editedAt) ? editedAt : 0;
 }
 
 /** A Reloader annotation shows nothing, because Reloader may be down, or may not watch the namespace. */
@@ -47,7 +53,7 @@ export async function checkRestarts(context: ApplyContext, call: Call): Promise<
     const consumers = known.filter(({ workload }) => takesEveryKeyAtStart(workload));
     if (consumers.some(({ workload }) => workload.restartedBy.who !== 'reloader')) return 'needed';
     // The value may have been in Vault, and even verified, long before the ExternalSecret was edited to read it.
-    const addedAt = Math.max(Date.parse(version.writtenAt) || 0, reader.editedAt ?? 0);
+    const addedAt = Math.max(Date.parse(version.writtenAt) || 0, editTimeOf(reader));
     const added = {
       isReadBy: () => true,
       writtenAt: new Date(addedAt).toISOString(),

@@ -12,6 +12,7 @@ import { journals } from '../../../../src/engine/journal/entry.ts';
 import { type RecordKind, RecordStore } from '../../../../src/engine/records/records.ts';
 import { fromStored, storedNamesOf, toStored } from '../../../../src/engine/records/stored-names.ts';
 import { referenceRecord } from '../../../../src/features/alerts/reference/incidents.ts';
+import { unapprovedMerges } from '../../../../src/workflows/proposals/unapproved-merges.ts';
 import { newInstallations } from '../../../../src/features/first-values/guards/rebuilt-vault.ts';
 import { lastReaders } from '../../../../src/features/unread-paths/last-readers.ts';
 import { fieldsOf } from '../../../../src/interfaces/dispatcher/arguments/fields.ts';
@@ -142,7 +143,7 @@ export function collectRecordFormats(): { formats: ReadonlyMap<string, RecordFor
   };
 }
 
-/** The records that only a scheduled rotation, a seal, a restart, a data loss, a stuck pod or a leak in Vault writes. A release has their schemas, but no sample. */
+/** The records that only a scheduled rotation, a seal, a restart, a data loss, a stuck pod, an unapproved merge or a leak in Vault writes. A release has their schemas, but no sample. */
 export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
   return new Map([
     [dataConfirmation.name, formatOf(dataConfirmation)],
@@ -153,6 +154,7 @@ export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
     [referenceRecord.name, formatOf(referenceRecord)],
     [restartRecord.name, formatOf(restartRecord)],
     [scheduleProblems.name, formatOf(scheduleProblems)],
+    [unapprovedMerges.name, formatOf(unapprovedMerges)],
     [unrecordedWrites.name, formatOf(unrecordedWrites)],
   ]);
 }

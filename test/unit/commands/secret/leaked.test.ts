@@ -90,7 +90,7 @@ describe('secret leaked', () => {
     );
     const todo = async () => wordsOf(await harness.ask('secret todo shop'));
 
-    const card = await harness.ask('secret leaked shop/panel ADMIN_PASSWORD --confirm');
+    const card = await harness.runAnyway('secret leaked shop/panel ADMIN_PASSWORD');
     expect(card.state).toBe('warning');
     expect(wordsOf(card)).toContain('ADMIN_PASSWORD_HASH');
     expect(await todo()).toContain('ADMIN_PASSWORD_HASH');
@@ -117,7 +117,7 @@ describe('secret leaked', () => {
 
   test('names the hash of a leaked password, even if it is marked as not secret', async () => {
     const harness = openPanel({ WEB_PASSWORD: 'vault-only', WEB_PASSWORD_HASH: 'not-secret' });
-    const card = await harness.ask('secret leaked shop/panel WEB_PASSWORD --confirm');
+    const card = await harness.runAnyway('secret leaked shop/panel WEB_PASSWORD');
     expect(card.state).toBe('warning');
     expect(wordsOf(card)).toContain('WEB_PASSWORD_HASH');
   });

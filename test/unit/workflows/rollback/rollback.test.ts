@@ -438,7 +438,7 @@ describe('a batch', () => {
     expect(facts?.().batch?.items.map(({ state }) => state)).toEqual(['verified', 'failed', 'not-started']);
     // A restored value doesn't count as replaced.
     harness.cluster.onRollOut = () => undefined;
-    await harness.ask(card!.actions!.find(({ label }) => label === 'Continue')!.command);
+    await harness.runAnyway(card!.actions!.find(({ label }) => label === 'Continue')!.command);
     expect(isOld()).toEqual([false, false, false]);
   });
 

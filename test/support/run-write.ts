@@ -20,6 +20,7 @@ export interface WriteShell {
   /** What a script pipes in. */
   readonly piped?: string | Buffer;
   readonly keepsPipeOpen?: boolean;
+  readonly mayWrite?: () => Promise<boolean>;
 }
 
 /** `line` may start with `chatelaine write`. `text` has both output streams. */
@@ -49,6 +50,7 @@ export async function runWriteLine(line: string, shell: WriteShell): Promise<{ c
         clock: fastClock(10),
         version: 'test',
         input,
+        mayWrite: shell.mayWrite,
         write,
         writeError: write,
         style: { colours: false, width: 1000 },

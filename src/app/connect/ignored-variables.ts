@@ -1,7 +1,12 @@
 /** Names the connection variables that the CLI doesn't follow. It never shows a value, which may be a secret. */
 
 import { amendError, isKnownError } from '../../core/errors.ts';
-import { type Environment, findEmptyTokenPath, readClientCertificate, readOwnHeaders } from './vault-cli.ts';
+import {
+  areHeadersForAnotherServer,
+  type Environment,
+  findClientCertificate,
+  findEmptyTokenPath,
+} from './vault-cli.ts';
 
 interface Rule {
   readonly names: RegExp;
@@ -15,7 +20,7 @@ interface Rule {
 const onlyVaultCli = 'which only the Vault CLI supports';
 
 const rules: readonly Rule[] = [
-  { names: /^(?:BAO|VAULT)_(?:SRV_LOOKUP|MFA)$/, why: onlyVaultCli },
+  { names: /^(?:BAO|VAULT)_MFA$/, why: onlyVaultCli },
   { names: /^(?:BAO|VAULT)_(?:CLIENT_TIMEOUT|MAX_RETRIES)$/, why: onlyVaultCli, onlyAfterFailure: true },
   {
     names: /^ALL_PROXY$/i,
@@ -24,13 +29,13 @@ const rules: readonly Rule[] = [
   },
   {
     names: /^(?:BAO|VAULT)_CLIENT_(?:CERT|KEY)$/,
-    isFollowed: readClientCertificate,
-    why: 'because a client certificate needs two readable PEM files: an unexpired certificate and its key',
+    isFollowed: (env) => !findClientCertificate(env)?.isExpired,
+    why: 'because the client certificate has expired',
   },
   {
     names: /^VAULT_HEADERS$/,
-    isFollowed: readOwnHeaders,
-    why: 'which must be a JSON object of strings without X-Vault- headers, and is only sent to VAULT_ADDR',
+    isFollowed: (env) => !areHeadersForAnotherServer(env),
+    why: 'which is only sent to VAULT_ADDR',
   },
   {
     names: /^(?:BAO|VAULT)_TOKEN_PATH$/,

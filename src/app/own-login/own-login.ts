@@ -101,6 +101,9 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
       return refusedAnswer(request, error);
     }
   }
+  async function assertStillNoBot(): Promise<void> {
+    if (running !== undefined) await assertNoBot(search, running, call);
+  }
   const { address, namespace } = loaded.configuration.vault;
   const restore = restoreWithAccess({ address, namespace, ...network, auth: () => token });
   return {
@@ -111,12 +114,12 @@ export async function openOwnLoginMode(options: OwnLoginOptions): Promise<CliMod
     readValueFile: readOnce(options.readValueFile),
     async promptForValues(...args) {
       const values = await prompt(...args);
-      if (running !== undefined) await assertNoBot(search, running, call);
+      await assertStillNoBot();
       return values;
     },
     adaptSurface: (surface) =>
       questions.hasPerson && options.output === 'text'
-        ? surfaceThatCopies(screen.adapt(surface), options.runWrite, questions)
+        ? surfaceThatCopies(screen.adapt(surface), options.runWrite, questions, assertStillNoBot)
         : surface,
     adapt: (runner) => ({
       ...runner.dispatcher,

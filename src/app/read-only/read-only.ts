@@ -33,6 +33,8 @@ export interface ReadOnlyOptions
   /** The name of the command that will run. */
   readonly command: string;
   readonly signal: AbortSignal;
+  /** Replaces the Vault CLI's current token, which may belong to another Vault by now. */
+  readonly login?: { readonly token: string | undefined };
 }
 
 /** How the CLI runs a command: the options that replace the usual ones, and a wrapper for the dispatcher. */
@@ -63,15 +65,12 @@ export async function openReadOnlyMode(
   };
 }
 
-interface AccessChoices extends Pick<OwnAccess, 'mayWrite'>, Pick<OwnVault, 'storeAddress'> {
-  /** Reads the Vault token again once it has expired, because the person may have logged in again. */
-  readonly followsLogin?: boolean;
-}
+type AccessChoices = Pick<OwnAccess, 'mayWrite'> & Pick<OwnVault, 'storeAddress'>;
 
 /** The connection to the cluster closes with the runner that gets `own`. Throws config-invalid and cluster errors. */
 export async function openOwnAccess(
   options: ReadOnlyOptions,
-  { mayWrite, storeAddress, followsLogin }: AccessChoices = {},
+  { mayWrite, storeAddress }: AccessChoices = {},
 ) {
   const { env, cluster, command, signal } = options;
   const address = readAddress(env);
@@ -94,12 +93,11 @@ export async function openOwnAccess(
     const stores = await surveyor.stores(needsReads, { signal, requestId: 'discovery' });
     const namespace = readOwnSetting(env, 'NAMESPACE');
     const found = discover(stores, { address, namespace, storeAddress }, context);
-    const token = address === undefined ? undefined : readOwnToken(env);
-    const unused = [token];
+    const { token } = options.login ?? { token: address === undefined ? undefined : readOwnToken(env) };
     const openVault = vaultOpener(
       options,
       address,
-      { token: () => (followsLogin ? (unused.pop() ?? readOwnToken(env)) : token), mayWrite },
+      { token: () => token, mayWrite },
       { ...network, clusterTime: () => surveyor.clock.now() },
     );
     const assumed = {

@@ -92,13 +92,14 @@ export async function loadAndWrite(
   cluster: CliOptions['cluster'],
   words: readonly string[],
   signal: AbortSignal,
+  mayWrite?: () => Promise<boolean>,
 ): Promise<number> {
   const { runWrite } = await import('../../write.ts');
   const input = quietTerminal() ?? process.stdin;
   const silence = (): void => {
     if (isInTerminal()) quietTerminal()?.silence();
   };
-  const common = { ...terminal, silence, clock: systemClock, version, signal };
+  const common = { ...terminal, silence, clock: systemClock, version, signal, mayWrite };
   return runWrite({ ...common, env: process.env, input, cluster, folder: userFolder() }, words);
 }
 

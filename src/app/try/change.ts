@@ -29,6 +29,8 @@ export interface ChangeContext {
   readonly env: NodeJS.ProcessEnv;
   /** That context's API server. */
   readonly server: string;
+  /** The Vault token that the trial started with. Threat: the person has since logged in to another Vault. */
+  readonly token: string | undefined;
   readonly messages: Pick<DirectMessages, 'post'>;
   /** Aborted by Ctrl-C, which also interrupts a running operation. */
   readonly stopped: AbortSignal;
@@ -74,6 +76,7 @@ async function runAsCli(
     options,
     env,
     server,
+    token,
     stopped,
     recheck,
   }: ChangeContext & { readonly options: Required<Pick<CliOptions, 'ownLogin'>> },
@@ -88,6 +91,7 @@ async function runAsCli(
     ...options.ownLogin,
     signal: stopped,
     env,
+    login: { token },
     folder: userFolder(),
     cluster: options.cluster,
     command: command.name,

@@ -47,7 +47,7 @@ export function loginExpired(): ChatelaineError {
     code: 'vault-login',
     activity,
     problem: 'your Vault login is missing or has expired',
-    next: 'Log in with the Vault CLI on the laptop, and try again. If you use VAULT_TOKEN, export a new token and restart `chatelaine try`.',
+    next: 'Log in with the Vault CLI on the laptop, or export a new VAULT_TOKEN. Then restart `chatelaine try`.',
   });
 }
 

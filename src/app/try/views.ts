@@ -15,7 +15,7 @@ export interface Views extends Awaited<ReturnType<typeof openOwnAccess>> {
 
 export async function openViews(options: ReadOnlyOptions): Promise<Views> {
   // `mayWrite` gives the runner records in memory, and dry runs that plan as the CLI does.
-  const access = await openOwnAccess(options, { mayWrite: () => false, followsLogin: true });
+  const access = await openOwnAccess(options, { mayWrite: () => false });
   const { loaded, own } = access;
   const actors = new Set(['terminal']);
   let changes = 0;

@@ -39,6 +39,8 @@ export interface WriteOptions extends ClusterOptions, Pick<Entry, 'input'> {
   readonly writeError: (text: string) => void;
   /** Turns the terminal's echo off, and discards what is typed until a question opens. */
   readonly silence?: () => void;
+  /** Is asked after the last question. If it refuses, it tells the person why. */
+  readonly mayWrite?: (() => Promise<boolean>) | undefined;
   readonly style: TerminalStyle;
   readonly signal: AbortSignal;
 }
@@ -208,6 +210,7 @@ async function finish(
   );
   if (filled.length === 0)
     throw refusal('the source has none of the keys', 'Check the source, and the ExternalSecret.');
+  if ((await session.mayWrite?.()) === false) return exitCodes.failed;
   session.signal.throwIfAborted();
   const written = await sendPayloads(vault, line, filled);
   const skipped = empty.map(({ write }) => `${line.mount}/${write.path}`);

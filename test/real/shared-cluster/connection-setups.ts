@@ -250,9 +250,8 @@ export const setups: readonly Setup[] = [
     name: 'invalid VAULT_HEADERS',
     only: 'vault',
     start: ingress({ env: { VAULT_HEADERS: password } }),
-    connects: 'chatelaine',
-    says: /Ignored VAULT_HEADERS/,
-    sendsTo: 'ingress',
+    connects: 'neither',
+    says: /VAULT_HEADERS must be a JSON object/,
   },
   { name: 'a client certificate', only: 'vault', start: ingress({ files: clientFiles }, mutual) },
   {

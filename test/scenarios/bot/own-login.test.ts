@@ -82,7 +82,8 @@ async function open() {
     const { adapt, adaptSurface, loaded, ...setup } = await openOwnLoginMode({
       ...own,
       command: '',
-      runWrite: (words) => runWrite({ ...own, input, style, write, writeError: write }, words),
+      runWrite: (words, _stop, mayWrite) =>
+        runWrite({ ...own, mayWrite, input, style, write, writeError: write }, words),
       yes,
       output: options.output ?? 'text',
       files: options.files,

@@ -297,7 +297,7 @@ describe.runIf(process.platform === 'linux').concurrent('chatelaine try', () => 
     await trial.asks(/same Vault/);
   });
 
-  test('an expired login is explained, and a new one is picked up', async (context) => {
+  test('an expired login is explained, and a new one needs a new trial', async (context) => {
     const { expect } = context;
     const world = await open(context);
     const { vault, home } = world;
@@ -312,9 +312,7 @@ describe.runIf(process.platform === 'linux').concurrent('chatelaine try', () => 
     expect(await second.exited).toBe(1);
     expect(second.screen()).toContain('Vault login is missing or has expired');
     logIn();
-    await expect
-      .poll(async () => (await trial.say('/secret list')).text, { interval: 500 })
-      .toContain('media/jellyfin');
+    expect((await trial.say('/secret list')).text).toContain('Vault login is missing or has expired');
   });
 
   test('ends once a bot is installed, and doesn’t start again', async (context) => {

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { expect, test, vi } from 'vitest';
 import { surfaceThatCopies } from '../../../src/app/own-login/copy.ts';
+import { botInstalled } from '../../../src/app/try/errors.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import { toStoredCard } from '../../../src/core/cards/stored-card.ts';
 
@@ -8,11 +9,11 @@ const line = 'chatelaine write kv/a --after 0 --from-secret a --for home/a';
 const words = line.split(' ').slice(2);
 const waiting = { state: 'working', title: 'Copy', awaitedCopy: words, lines: [[{ code: line }]] };
 
-async function open(runWrite) {
+async function open(runWrite, recheck?) {
   const shown = [];
   const draw = async (_where, card) => void shown.push(card);
   const questions = { show: vi.fn() };
-  const surface = surfaceThatCopies({ show: draw, update: draw }, runWrite, questions);
+  const surface = surfaceThatCopies({ show: draw, update: draw }, runWrite, questions, recheck);
   await surface.show({}, waiting);
   return { shown, questions, update: (card) => surface.update({}, card, { final: false }) };
 }
@@ -35,6 +36,18 @@ test('an internal error is shown without its message, and the line is printed', 
   await update(waiting);
   expect(questions.show.mock.lastCall[0].title).toMatch(/internal error: TypeError$/);
   expect(shown[0]).toEqual(waiting);
+});
+
+test('if a bot was installed during the question, the copy is refused, and the line isn’t printed', async () => {
+  const allowed = [];
+  const { shown, questions, update } = await open(
+    async (_words, _signal, mayWrite) => allowed.push(await mayWrite()),
+    () => Promise.reject(botInstalled('home')),
+  );
+  await update(waiting);
+  expect(allowed).toEqual([false]);
+  expect(JSON.stringify(questions.show.mock.calls)).toContain('bot manages the context home');
+  expect(JSON.stringify(shown.map(({ lines }) => lines))).not.toContain(line);
 });
 
 test('a line that a card only shows isn’t run', async () => {

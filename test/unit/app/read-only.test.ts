@@ -146,8 +146,8 @@ test('with an expired token, a bulk dry run doesn’t claim that there is nothin
 });
 
 test('says which settings of the Vault CLI it ignored, and that it didn’t verify the certificate', async () => {
-  const { text } = await run('secret list', { VAULT_CLIENT_CERT: 'own.pem', VAULT_SKIP_VERIFY: '1' });
-  expect(text).toContain('Ignored VAULT_CLIENT_CERT');
+  const { text } = await run('secret list', { VAULT_MFA: 'totp:123456', VAULT_SKIP_VERIFY: '1' });
+  expect(text).toContain('Ignored VAULT_MFA');
   expect(text).toContain('certificate wasn’t verified');
 });
 

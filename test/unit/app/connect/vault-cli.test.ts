@@ -123,7 +123,7 @@ test('leaves out the headers that belong to the connection', () => {
   expect(readOwnHeaders({ VAULT_HEADERS: '{"X-Gate":"a","Host":"b"}' })?.()).toEqual({ 'x-gate': 'a' });
 });
 
-describe('ignored variables', () => {
+describe('variables that the CLI can’t follow', () => {
   const [valid, expired] = [makeCertificate('me'), makeCertificate('me', { days: [-2, -1] })];
   const VAULT_CLIENT_KEY = write('hunter2.key', expired.key);
 
@@ -131,8 +131,29 @@ describe('ignored variables', () => {
     ['invalid JSON', { VAULT_HEADERS: 'hunter2' }],
     ['a header of Vault', { VAULT_HEADERS: '{"x-Vault-Namespace":"hunter2"}' }],
     ['a line break', { VAULT_HEADERS: '{"a":"hunter2\\n"}' }],
-    ['another server’s headers', { VAULT_HEADERS: '{"a":"hunter2"}', VAULT_ADDR: 'a', BAO_ADDR: 'b' }],
     ['the wrong key', { VAULT_CLIENT_CERT: write('valid', valid.cert), VAULT_CLIENT_KEY }],
+    ['a key without a certificate', { VAULT_CLIENT_KEY }],
+    ['an SRV lookup', { BAO_SRV_LOOKUP: 'true' }],
+  ])('refuses %s, and names the variable without its value', (_what, env) => {
+    const connect = () => readOwnNetwork(env, 'https://vault.test');
+    expect(connect).toThrow(Object.keys(env)[0]);
+    expect(connect).not.toThrow('hunter2');
+  });
+
+  test.each([
+    ['an SRV lookup that is off', { VAULT_SRV_LOOKUP: 'false' }, 'https://vault.test'],
+    ['an SRV lookup beside a port', { VAULT_SRV_LOOKUP: 'true' }, 'https://vault.test:443'],
+    [
+      'an expired certificate',
+      { VAULT_CLIENT_CERT: write('expired', expired.cert), VAULT_CLIENT_KEY },
+      'https://vault.test',
+    ],
+  ])('connects despite %s, as the Vault CLI does', (_what, env, address) => {
+    expect(readOwnNetwork(env, address).tls?.client).toBeUndefined();
+  });
+
+  test.each([
+    ['another server’s headers', { VAULT_HEADERS: '{"a":"hunter2"}', VAULT_ADDR: 'a', BAO_ADDR: 'b' }],
     ['an expired certificate', { VAULT_CLIENT_CERT: write('expired', expired.cert), VAULT_CLIENT_KEY }],
     ['a missing token file', { BAO_TOKEN_PATH: join(directory, 'hunter2') }],
     ['a missing token file of bao', { VAULT_TOKEN_PATH: join(directory, 'hunter2'), BAO_ADDR: 'b' }],

@@ -450,3 +450,12 @@ test('receipts take three entries at most, each within Vault’s limit', async (
   const restored = [{ version: 5, createdTime: '2020-01-01T00:00:00Z' }];
   expect(readReceipt({ ...metadata, versions: restored }, 5)).toBeUndefined();
 });
+
+test('writes nothing if its caller refuses after the last question', async () => {
+  const path = newPath();
+  const line = await printed(`kv/${path} A --after 0`);
+  const { code } = await run(line, { piped: 's3cret', mayWrite: async () => false });
+  expect(code).toBe(1);
+  expect(valuesAt(path)).toBeUndefined();
+  expect((await run(line, { piped: 's3cret', mayWrite: async () => true })).code).toBe(0);
+});

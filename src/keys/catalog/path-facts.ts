@@ -2,6 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
+import type { ChatelaineError } from '../../core/errors.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { KeyPath, SecretMetadata, Vault } from '../../core/ports/vault.ts';
@@ -27,6 +28,8 @@ export interface PathFacts {
   readonly comparisonProblem?: string | undefined;
   /** Why the names of the keys couldn't be read. */
   readonly keysProblem?: string | undefined;
+  /** Set if the cause of either problem isn't a denial, which may be deliberate. */
+  readonly hasReadFailure?: boolean | undefined;
 }
 
 interface UsedPath {
@@ -59,12 +62,24 @@ export async function readPathFacts(
       return new CompactFacts(metadata, keys);
     if (same?.formerKeys && same.comparisonProblem === undefined && comparesAlike(same.metadata, metadata))
       return new CompactFacts(metadata, { ...keys, former: same.formerKeys });
-    const refusals: string[] = [];
-    const former = await readFormerKeys({ vault: lister, call }, { path, metadata }, ({ problem }) =>
-      refusals.push(problem),
+    const refusals: ChatelaineError[] = [];
+    const former = await readFormerKeys({ vault: lister, call }, { path, metadata }, (error) =>
+      refusals.push(error),
     );
-    return new CompactFacts(metadata, { ...keys, former, comparisonProblem: refusals[0] });
-  }).recover((error) => new CompactFacts(metadata, { names: [], problem: error.problem }));
+    return new CompactFacts(metadata, {
+      ...keys,
+      former,
+      comparisonProblem: refusals[0]?.problem,
+      hasReadFailure: refusals.some(isFailure),
+    });
+  }).recover(
+    (error) =>
+      new CompactFacts(metadata, { names: [], problem: error.problem, hasReadFailure: isFailure(error) }),
+  );
+}
+
+function isFailure({ code }: ChatelaineError): boolean {
+  return code !== 'vault-denied';
 }
 
 /** Whether the facts were read for other ExternalSecrets, which needed no comparison of versions. */
@@ -112,6 +127,7 @@ interface Keys {
   readonly former?: PathFacts['formerKeys'];
   readonly comparisonProblem?: string | undefined;
   readonly problem?: string;
+  readonly hasReadFailure?: boolean;
 }
 
 const noFormerKeys: readonly FormerKey[] = [];
@@ -127,10 +143,14 @@ class CompactFacts implements PathFacts {
   readonly keysProblem: string | undefined;
   readonly formerKeys: PathFacts['formerKeys'];
   readonly comparisonProblem: string | undefined;
+  readonly hasReadFailure: boolean | undefined;
   readonly #packed: PackedMetadata;
   readonly #partlyVerified: SecretMetadata['partlyVerified'];
 
-  constructor(metadata: SecretMetadata, { names, unsupported, former, comparisonProblem, problem }: Keys) {
+  constructor(
+    metadata: SecretMetadata,
+    { names, unsupported, former, comparisonProblem, problem, hasReadFailure }: Keys,
+  ) {
     const history = historyOf(metadata);
     const share = sharing();
     this.policies = history.policies(names).map(share);
@@ -142,6 +162,7 @@ class CompactFacts implements PathFacts {
     this.formerKeys = former?.length === 0 ? noFormerKeys : former;
     this.comparisonProblem = comparisonProblem;
     this.keysProblem = problem;
+    this.hasReadFailure = hasReadFailure;
     this.#packed = packMetadata(metadata);
     this.#partlyVerified = metadata.partlyVerified;
   }

@@ -10,6 +10,7 @@ import { listInProse } from '../../core/text.ts';
 import type { View } from '../../engine/operation.ts';
 import { rejectedError } from '../../engine/records/rejected.ts';
 import { existingKeyNames } from '../../keys/selection/existing.ts';
+import { dottedNames, readKeysOfVersions } from '../../keys/selection/versions.ts';
 import type { Guard } from '../../workflows/gate/guard.ts';
 import type { ProposalProgress, ProposalRecord } from '../../workflows/proposals/proposal.ts';
 import type { ProposalServices } from '../../workflows/proposals/services.ts';
@@ -64,7 +65,8 @@ export function createFirstValueCheck({
       const { proposal } = record.progress;
       if (proposal === undefined) return;
       const pull = await gitHost.proposal(proposal.number, call).catch(async (error: unknown) => {
-        if (!isRecoverable(error, call) || (await mayBeRedirectedTo(ports, record, path, call))) throw error;
+        if (!isRecoverable(error, call) || (await mayBeRedirectedTo(ports, record, { path, names }, call)))
+          throw error;
         return undefined;
       });
       if (pull !== undefined) assertEditIsKnown(record, pull);
@@ -75,19 +77,24 @@ export function createFirstValueCheck({
 
 /**
  * Whether a pull request that can't be read may be the reason for a write to this path. An edit can give its
- * ExternalSecret any name, so a path without values always counts.
+ * ExternalSecret any name and path, so only a write that puts lost keys back in an unrelated secret doesn't count.
  */
 async function mayBeRedirectedTo(
   { vault, secretSync, view }: PathPorts,
   { object }: ProposalRecord,
-  path: VaultPath,
+  { path, names }: { readonly path: VaultPath; readonly names: readonly KeyName[] },
   call: Call,
 ): Promise<boolean> {
   if (vault === undefined || secretSync === undefined || view === undefined) return true;
   const isRead = secretSync
     .readersOf(path)
     .some((each) => each.name === object.name || locate(view, each).namespace === object.namespace);
-  return isRead || (await existingKeyNames(vault, path, call)).length === 0;
+  if (isRead || (await existingKeyNames(vault, path, call)).length === 0) return true;
+  const { versions } = await vault.metadata(path, call);
+  const earlier = [...(await readKeysOfVersions({ vault, call }, path, versions)).values()].flatMap(
+    dottedNames,
+  );
+  return names.some((name) => !earlier.includes(name));
 }
 
 /**

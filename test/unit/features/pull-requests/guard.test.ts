@@ -54,13 +54,25 @@ test.each([
 });
 
 test.each([
-  ['is written to an unrelated secret', 'home/zigbee', ['old'], undefined],
-  ['is refused at a path without values', 'home/zigbee', [], 'forge-unreachable'],
-  ['is refused in the request’s namespace', 'media/plex', ['old'], 'forge-unreachable'],
-  ['is refused under the request’s name', 'home/ombi', ['old'], 'forge-unreachable'],
-])('while the Git host is down, a first value %s', async (_, reader, keys, code) => {
+  ['is written if an unrelated secret has lost that key', 'home/zigbee', ['old'], 'key', undefined],
+  [
+    'is refused for a key that an unrelated secret never had',
+    'home/zigbee',
+    ['old'],
+    'old',
+    'forge-unreachable',
+  ],
+  ['is refused at a path without values', 'home/zigbee', [], 'key', 'forge-unreachable'],
+  ['is refused in the request’s namespace', 'media/plex', ['old'], 'key', 'forge-unreachable'],
+  ['is refused under the request’s name', 'home/ombi', ['old'], 'key', 'forge-unreachable'],
+])('while the Git host is down, a first value %s', async (_, reader, keys, earlier, code) => {
   const [namespace, name] = reader.split('/');
-  const ports = { vault: { keys: async () => keys }, secretSync: { readersOf: () => [{ namespace, name }] } };
+  const vault = {
+    keys: async () => keys,
+    metadata: async () => ({ versions: [{ version: 1, state: 'live' }] }),
+    versionKeys: async () => [[earlier]],
+  };
+  const ports = { vault, secretSync: { readersOf: () => [{ namespace, name }] } };
   const progress = { change: 'new', properties: ['token'], proposal: { number: 1 } };
   const gitops = services(main, { commit: 'abc', object: { namespace: 'media', name: 'ombi' }, progress });
   const check = createFirstValueCheck({

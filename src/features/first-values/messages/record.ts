@@ -8,7 +8,7 @@ import type { MessageRef, ReplyTarget } from '../../../core/ports/surface.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
 import { incidentFields, timestamp } from '../../../workflows/health/incident.ts';
 import { offerToken } from '../../../workflows/new-values/request.ts';
-import { Offer } from '../offer/offer.ts';
+import { hasId, Offer } from '../offer/offer.ts';
 
 export const messageLimits = {
   open: 12,
@@ -68,10 +68,11 @@ export async function findOfferMessage(
   context: Reader & { readonly replyTo: ReplyTarget },
   token: string,
 ): Promise<MessageRef | undefined> {
-  const [, id, number] = offerToken.exec(token) ?? [];
+  const [, id = '', number] = offerToken.exec(token) ?? [];
   if (number === undefined || context.replyTo['surface'] !== 'slack') return undefined;
   const messages = await readMessages(context).catch(fallBackTo([], context.call));
-  return messages.find((each) => each.number === Number(number) && each.offer?.id === id)?.messageRef;
+  return messages.find((each) => each.number === Number(number) && each.offer && hasId(each.offer, id))
+    ?.messageRef;
 }
 
 /** Whether an open summary lists this ExternalSecret. Throws if the record can't be read. */

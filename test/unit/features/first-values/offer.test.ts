@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
 import { alertOffer } from '../../../../src/workflows/new-values/alert.ts';
 import { externalSecret, objectName, workload } from '../../../support/fake-cluster.ts';
@@ -265,6 +265,23 @@ describe('an alert’s button', () => {
     const question = await press(alertOffer(app, ['APP_SECRET']), 'Provide the values');
     expect(question.title).toContain('which of these is true?');
     expectUntouched(harness);
+  });
+
+  test('shows the offer again if the app stops matching Git before the button is pressed', async () => {
+    const { offer, press, harness } = openNewApp(['#INTERNAL_TOKEN'], { pods: { images } });
+    const shown = await offer();
+    harness.flux.reviewedSources = () => [];
+    expect(wordsOf(await press(shown, 'Provide the values'))).toContain('this ExternalSecret matches Git');
+    expectUntouched(harness);
+  });
+
+  test('accepts an offer whose warning about Git has gone', async () => {
+    const { offer, press, harness, stored } = openNewApp(['#INTERNAL_TOKEN'], { pods: { images } });
+    const reviewed = vi.spyOn(harness.flux, 'reviewedSources').mockReturnValue([]);
+    const shown = await offer();
+    reviewed.mockRestore();
+    await press(shown, 'Provide the values');
+    expect(stored()).toHaveProperty('INTERNAL_TOKEN');
   });
 
   test('only writes for an app that may not come from Git if the alert says so', async () => {

@@ -14,6 +14,7 @@ import {
   type SecretVersion,
   writtenTime,
 } from '../../core/ports/vault.ts';
+import { isRereadingUnknown } from '../../core/ports/workloads.ts';
 import type { StoredEntries } from '../../keys/metadata/lists.ts';
 import { readVersionRecords } from '../../keys/metadata/versions.ts';
 import type { KeepCause } from '../../keys/state/assess.ts';
@@ -21,7 +22,7 @@ import type { MissingProof } from '../../keys/state/proof.ts';
 import { otherHolder } from '../delivery/inventory.ts';
 import type { ObservedConsumer } from '../delivery/observe-pods.ts';
 import { formatWorkload, type OtherHolder } from '../delivery/state.ts';
-import { baseRestartMark, isBehind } from '../holders/workload-values.ts';
+import { baseRestartMark, isBehind, isRestartedByHand } from '../holders/workload-values.ts';
 import type { Holder } from '../verdict/inventory.ts';
 import { verdictOf } from '../verdict/verdict.ts';
 
@@ -148,7 +149,12 @@ function reasonOfWorkload(
 function mayPredate(consumer: ObservedConsumer, version: SecretVersion | undefined, mark?: string): boolean {
   const writtenAt = writtenTime(version) ?? '';
   const value = { isReadBy: () => true, writtenAt, isWrittenByBot: false, isProven: false, mark };
-  return isBehind(consumer, value, 'no') || isBehind(consumer, value, 'unknown');
+  if (isBehind(consumer, value, 'no')) return true;
+  // A pod that started after the write has a file that follows the Secret. If the bot can't restart it, no sync could
+  // ever settle when exactly the file changed.
+  const isSettled =
+    Array.isArray(consumer.pods) && isRereadingUnknown(consumer.workload) && isRestartedByHand(consumer);
+  return !isSettled && isBehind(consumer, value, 'unknown');
 }
 
 interface OldVersion {

@@ -21,9 +21,9 @@ import { type Behaviour, isUnchecked, type Key, type World } from './worlds.ts';
 
 export const userMove = 'follow the to-do list';
 
-/** Three for each key in Vault. An access key's ID is one too. */
-export function usualSteps({ keys }: World): number {
-  return 3 * (keys.length + keys.filter(({ idKey }) => idKey).length);
+/** Three for each key in Vault. An access key's ID is one too. A paused app needs a fourth, the sync after its restart. */
+export function usualSteps({ keys, notRestarted }: World): number {
+  return (notRestarted === 'paused' ? 4 : 3) * (keys.length + keys.filter(({ idKey }) => idKey).length);
 }
 
 /** After more than two moves, each can have left work of its own, such as one more token to revoke. */

@@ -11,7 +11,7 @@ import {
   startFleetWorld,
 } from '../../support/fleet-world.ts';
 import { until } from '../../support/until.ts';
-import { ask, nextCard } from './ask.ts';
+import { ask, nextCard, runAnyway } from './ask.ts';
 
 const rotate = '/secret rotate media/jellyfin api-key';
 
@@ -161,7 +161,7 @@ test('a vault-only key that an unreachable cluster reads is rotated only if the 
     expect(refused.text).toMatch(/cluster staging, so it can’t tell whether a database there/);
   }
   expect(appState(world.production).version).toBe(7);
-  expect((await ask(world, '/secret rotate production:media/jellyfin api-key --confirm')).state).toBe(
+  expect((await runAnyway(world, '/secret rotate production:media/jellyfin api-key')).state).toBe(
     'warning',
   );
   expect(appState(world.production)).toMatchObject({ version: 8, synced: true });
@@ -265,7 +265,7 @@ test('a grant for production syncs there, and reveals no name in staging', async
   };
   expect([await replyFor('preview'), await replyFor('nothing')]).toEqual([true, true]);
 
-  await ask(world, '/secret rotate staging:media/jellyfin api-key --confirm');
+  await runAnyway(world, '/secret rotate staging:media/jellyfin api-key');
   expect(appState(world.production).synced).toBe(false);
   await ask(world, '/secret sync media/jellyfin', { as });
   expect(appState(world.production).synced).toBe(true);

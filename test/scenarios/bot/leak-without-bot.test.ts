@@ -116,7 +116,11 @@ test('a key without a workload keeps its leak after a rotation, until the own lo
   world.kubernetes.remove('Deployment', 'media', 'jellyfin');
   const todo = async () => (await run(`secret todo ${app}`)).text;
   await change(`secret leaked ${app} api-key`);
-  expect((await change(`secret rotate ${app} api-key --no-rollback`)).code).toBe(3);
+  // Without its workload, the key looks like a vendor's.
+  const rotate = `secret rotate ${app} api-key --no-rollback`;
+  const [plan] = /--plan \w{12}/.exec((await change(rotate)).text);
+  const rotated = await change(`${rotate} ${plan}`);
+  expect(rotated.code, rotated.text).toBe(3);
   expect(await todo()).toMatch(/has leaked.*--unused/s);
   expect((await change(`secret mark-revoked ${app} api-key --unused`)).code).toBe(0);
   expect(await todo()).not.toContain('has leaked');

@@ -107,7 +107,7 @@ describe.runIf(process.platform === 'linux')('in a terminal', { timeout: 120_000
   });
 
   test('new --yes doesn’t take the next command for the value', async () => {
-    const { world, shows, type, screen } = await openTerminal(
+    const { world, shows, type } = await openTerminal(
       `read -r _; ${cli} secret new fresh/app --source TOKEN=enter --checked --no-old-data ${ownLogin}; echo 'has ended'`,
     );
     world.kubernetes.put({
@@ -120,8 +120,10 @@ describe.runIf(process.platform === 'linux')('in a terminal', { timeout: 120_000
       },
     });
     type('start\rnext command');
-    await shows(/\n> |has ended/);
-    expect(screen()).toMatch(/discarded input.*Enter TOKEN/s);
+    // No workload refers to the Secret, and --yes doesn't answer whether it exists.
+    await shows(/discarded input.*No, continue\? \[y\/N\]/s);
+    type('y');
+    await shows(/Enter TOKEN.*\n> /s);
     type('the-real-value');
     await expect
       .poll(() => world.vault.read('fresh/app')?.data, { timeout: 60_000 })

@@ -121,8 +121,8 @@ describe.runIf(process.platform === 'linux')('in a terminal', { timeout: 120_000
     });
     type('start\rnext command');
     // No workload refers to the Secret, and --yes doesn't answer whether it exists.
-    await shows(/discarded input.*No, continue\? \[y\/N\]/s);
-    type('y');
+    await shows(/discarded input.*2\. No, continue/s);
+    type('2');
     await shows(/Enter TOKEN.*\n> /s);
     type('the-real-value');
     await expect

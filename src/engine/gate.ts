@@ -35,15 +35,8 @@ export interface PlannedWrite {
   readonly version?: number | undefined;
   /** Set for a restore that hasn't begun, and whose plan found no leaked value. `changed` is absent if any key may change. */
   readonly cleanRestore?: { readonly version: number; readonly changed: readonly KeyName[] | undefined };
-  /**
-   * Set until the bot sends a write whose plan has checked Vault's limit on versions, and found that version `before`
-   * survives. `drops` is a needed version whose loss that plan has shown.
-   */
-  readonly limitCheck?: {
-    readonly before: number;
-    readonly restores: number | undefined;
-    readonly drops: number | undefined;
-  };
+  /** Set until the bot has written on top of version `before`, so that the limit on versions is read again. */
+  readonly limitCheck?: { readonly before: number; readonly restores: number | undefined };
   /** Set if an `entered` key gets a random value for now. */
   readonly hasPlaceholder?: boolean;
   /** The keys that the requester has called encryption keys. */

@@ -185,7 +185,8 @@ const schema = z.object({
   reason: reasonArgument('Reason to show to the reviewer'),
   confirm: z.boolean().optional().meta({
     title: 'Confirm',
-    description: 'Generate a value even if a Secret has the only copy of the old one',
+    description:
+      'With --own-login, accept the offer of first values instead of choosing to copy them. Answers no finding',
     isAskedLater: true,
   }),
   ...firstValueFlags,

@@ -37,7 +37,7 @@ export async function noteFailingReaders(
 }
 
 /** Several missing values are supplied one after the other, so each counts as a repair. */
-export function suppliesMissingValue(source: VaultChange): boolean {
+function suppliesMissingValue(source: VaultChange): boolean {
   return (
     source.type === 'kv' && (source.isRestore || source.keys.some((key) => !source.existing.includes(key)))
   );

@@ -22,6 +22,12 @@ const DroppedVersion = z.strictObject({
 });
 export type DroppedVersion = z.infer<typeof DroppedVersion>;
 
+export function reasonOfDrop({
+  protectsData,
+}: DroppedVersion): 'drops-encryption-key' | 'drops-working-version' {
+  return protectsData ? 'drops-encryption-key' : 'drops-working-version';
+}
+
 export function describeDroppedVersion({ key, version, protectsData }: DroppedVersion): string {
   const loss = protectsData
     ? `it may have the last copy of an old value of ${key}, which old data and backups need`
@@ -142,13 +148,10 @@ export function changeOfVersion(
   };
 }
 
-function limitCheckOf(state: VersionState): Pick<PlannedWrite, 'limitCheck'> {
-  const { before, restores, destroysPrevious, dropsWorking, write, command } = state;
+function limitCheckOf({ before, restores, write, command }: VersionState): Pick<PlannedWrite, 'limitCheck'> {
   // The gate is passed while a write's intent is saved, so that state counts too. The bot can't stop a pasted command.
   const isOpen = !isWriteFinished(write) && command === undefined;
-  return isOpen && before > 0 && !destroysPrevious
-    ? { limitCheck: { before, restores, drops: dropsWorking?.version } }
-    : {};
+  return isOpen && before > 0 ? { limitCheck: { before, restores } } : {};
 }
 
 function cleanRestoreOf(

@@ -43,6 +43,8 @@ export interface GuardFinding {
   readonly code: FindingCode;
   /** Identifies what was found, and may name what the requester can't see. It mustn't change while the finding holds. */
   readonly subject: string;
+  /** Set if a plan shows the same thing as a surprise, whose answer then counts. */
+  readonly id?: string;
   /** For the note with this code. */
   readonly names: readonly string[];
   /** More lines for the question, and its first button. */

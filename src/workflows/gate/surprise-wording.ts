@@ -1,7 +1,7 @@
 /** Describes the findings of a plan. */
 
 import { noWayBack } from '../../core/plan.ts';
-import { describeRequestNote } from '../../core/request-notes.ts';
+import { describeRequestNote, shortenNames } from '../../core/request-notes.ts';
 import { listInProse, plural } from '../../core/text.ts';
 import type { Surprise } from './surprises.ts';
 
@@ -29,7 +29,7 @@ export function describeSurprises(surprises: readonly Surprise[]): readonly stri
 
 export function describeSurprise(surprise: Surprise): string {
   if ('message' in surprise) return surprise.message;
-  if ('names' in surprise) return describeRequestNote(surprise.code, surprise.names);
+  if ('names' in surprise) return describeRequestNote(surprise.code, shortenNames(surprise.names));
   const { name } = surprise;
   switch (surprise.code) {
     case 'first-start-password':

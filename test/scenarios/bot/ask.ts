@@ -40,7 +40,8 @@ export async function ask(world: WithSlack, line: string, asking: Asking = {}): 
 
 /** Runs a command whose plan has a finding, and answers its question. */
 export async function runAnyway(world: WithSlack, line: string, asking: Asking = {}): Promise<Answered> {
-  return pressAndSee(world, (await ask(world, line, asking)).entry, 'Run anyway', { about: 'Asked by', ...asking });
+  const question = await ask(world, line, { ...asking, about: 'Run anyway' });
+  return pressAndSee(world, question.entry, 'Run anyway', { about: 'Asked by', ...asking });
 }
 
 /** Clicks the button with this label and resolves with the next message. */

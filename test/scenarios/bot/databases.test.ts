@@ -138,8 +138,7 @@ test('another key’s rotation waits for a password that the database lacks, and
   world.kubernetes.faults.databaseDown = true;
   await ask(world, '/secret leaked home/paperless --confirm');
   await expect.poll(() => JSON.stringify(cardsOf(world))).toContain('Leak report');
-  expect((await ask(world, '/secret rotate home/paperless secret-key')).text).toContain('Run it anyway?');
-  const card = await ask(world, '/secret rotate home/paperless secret-key --confirm');
+  const card = await ask(world, '/secret rotate home/paperless secret-key');
   expect(card.state).toBe('warning');
   expect(card.text).toContain('it would also get the new db-password');
   expect([canLogIn(old), restarts()]).toEqual([true, before]);

@@ -12,7 +12,7 @@ import {
   unsealVault,
 } from '../../support/fleet-world.ts';
 import { waitFor } from '../../support/until.ts';
-import { type Answered, ask, nextCard } from './ask.ts';
+import { type Answered, ask, nextCard, runAnyway } from './ask.ts';
 import { assertReadable } from './faulty.ts';
 
 const rotate = '/secret rotate media/jellyfin api-key';
@@ -89,7 +89,7 @@ describe('a token that staging rejects', () => {
 
     expectProblem(await ask(world, rotate), 'staging must be updated before production', 'token');
     expect(appState(world.production)).toMatchObject({ version: 7, ...untouched });
-    expectProblem(await ask(world, '/secret rotate production:media/jellyfin api-key --confirm'), 'staging');
+    expectProblem(await runAnyway(world, '/secret rotate production:media/jellyfin api-key'), 'staging');
     expect(appState(world.production)).toMatchObject({ version: 8, restarts: 1 });
   });
 
@@ -145,7 +145,7 @@ describe('two entries that are the same cluster', () => {
       'configured API server is already used for cluster staging, so preview is ignored',
     );
     expect(appState(world.staging)).toMatchObject({ version: 7, ...untouched });
-    await ask(world, '/secret rotate staging:media/jellyfin api-key --confirm');
+    await runAnyway(world, '/secret rotate staging:media/jellyfin api-key');
     expect(appState(world.staging)).toMatchObject(delivered);
   });
 });

@@ -21,7 +21,7 @@ import {
   untilLoaded,
 } from '../../support/fleet-world.ts';
 import { until } from '../../support/until.ts';
-import { ask, askForForm, cardsOf, nextCard, pressAndSee } from './ask.ts';
+import { ask, askForForm, cardsOf, nextCard, pressAndSee, runAnyway } from './ask.ts';
 
 async function start(shape: FleetWorldOptions['shape']): Promise<FleetWorld> {
   const world = await startFleetWorld({ shape, configuration: await pageOnLoopback() });
@@ -45,8 +45,8 @@ async function enter(world: FleetWorld, link: Entry, value: string) {
 }
 
 /** Starts an undo, and returns its message once that shows the rollback command. */
-async function startUndo(world: FleetWorld, target: string) {
-  const ended = ask(world, `/secret undo ${target}`, { about: 'Asked by', deadlineMs: 100_000 });
+async function startUndo(world: FleetWorld, target: string, send = ask) {
+  const ended = send(world, `/secret undo ${target}`, { about: 'Asked by', deadlineMs: 100_000 });
   const find = () => cardsOf(world).find((each) => JSON.stringify(each).includes('--cancel'));
   return { ended, entry: await world.slack.until(find, 'the rollback command', 30_000) };
 }
@@ -150,7 +150,7 @@ describe.each(['shared-vault', 'vault-per-cluster'] as const)('with %s', (shape)
     expect((await enter(world, link.entry, 'entered-for-staging')).state).toBe(outcome);
     expect(valueIn(world.staging)).toBe('entered-for-staging');
 
-    const { ended } = await startUndo(world, 'staging:media/jellyfin --confirm');
+    const { ended } = await startUndo(world, 'staging:media/jellyfin', isShared ? runAnyway : ask);
     const { vault } = world.staging;
     vault.write('media/jellyfin', vault.read('media/jellyfin', isShared ? 7 : 3)!.data, 'ada');
     expect((await ended).state).toBe(outcome);

@@ -50,6 +50,15 @@ async function run(line: string): Promise<Reply> {
   return { result, suggestions };
 }
 
+/** Answers a question about the plan with the command that it prints. */
+async function runAndAnswer(line: string): Promise<Reply> {
+  const reply = await run(line);
+  const { id, findings } = reply.result.plan ?? {};
+  return findings === undefined
+    ? reply
+    : run(reply.suggestions.find((each) => each.includes(`--plan ${id}`))!);
+}
+
 function rowsOf(panel: string): readonly PanelRow[] {
   return scene.panels.find(({ id }) => id === panel)!.rows();
 }
@@ -70,7 +79,7 @@ async function followTheList(namespace: string): Promise<readonly string[]> {
     const step = suggestions[0]!;
     expect(taken, 'a step that was already taken').not.toContain(step);
     taken.push(step);
-    await run(step);
+    await runAndAnswer(step);
   }
 }
 
@@ -87,7 +96,7 @@ describe.concurrent('following the suggestions', () => {
   });
 
   test('closes the rotation of a password that Grafana only reads at its first start', async () => {
-    const { result } = await run('secret rotate observability/grafana admin-password');
+    const { result } = await runAndAnswer('secret rotate observability/grafana admin-password');
     expect(result.outcome).toBe('partial');
     const [todo, status] = await Promise.all([
       run('secret todo observability'),

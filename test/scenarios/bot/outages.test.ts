@@ -5,7 +5,7 @@ import { switchesOf } from '../../../playground/stand-in-switches.ts';
 import { namesOf, showEntry } from '../../../playground/text-client.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
 import { fetchOnce } from '../../support/fetch-once.ts';
-import { ask, buttonsOf, pressAndSee } from './ask.ts';
+import { ask, buttonsOf, pressAndSee, runAnyway } from './ask.ts';
 
 /* Turns the playground's switches, and checks that every place that shows health agrees with the alert. */
 
@@ -93,8 +93,8 @@ test('an all-clear offers to finish the interrupted changes, except those withou
   await expect.poll(alerts).toContain('controller isn’t running');
   const question = await ask(world, '/secret rotate media/jellyfin api-key', { about: 'Run anyway' });
   await pressAndSee(world, question.entry, 'Run anyway', { about: 'Asked by' });
-  const withoutRestart = '/secret rotate media/sonarr SONARR_API_KEY --no-restart --confirm';
-  expect((await ask(world, withoutRestart, { about: 'media/sonarr' })).text).toContain('is in Vault');
+  const withoutRestart = '/secret rotate media/sonarr SONARR_API_KEY --no-restart';
+  expect((await runAnyway(world, withoutRestart, { about: 'is in Vault' })).text).toContain('media/sonarr');
   const before = world.kubernetes.valuesOf('media/jellyfin');
 
   await turn('kubernetes-controller', false);

@@ -237,7 +237,11 @@ test('a value that crashes the app is undone with the user’s token, unless the
   const undone = await run(rotate);
   expect(undone.text).toMatch(/Undid the rotation of api-key.*healthy again/s);
   expect([undone.code, value(), undone.reads]).toEqual([3, old, [`GET /v1/kv/data/${app}?version=7`]]);
-  const kept = await run(`${rotate} --no-rollback --location vault-only`);
+  const again = `${rotate} --no-rollback --location vault-only`;
+  const question = await run(again);
+  expect([question.code, question.writes]).toEqual([1, []]);
+  const [, plan] = /Run anyway: .* (--plan \w{12}) .*--own-login .*--yes/.exec(question.text);
+  const kept = await run(`${again} ${plan}`);
   expect(kept.text).toContain('you specified --no-rollback');
   expect(kept.reads).toEqual([]);
   expect(value()).not.toBe(old);
@@ -271,7 +275,8 @@ test('a question’s buttons are choices, and a saved answer isn’t reported as
   expect(vault.custom(path)['chatelaine-locations']).toBe('mqtt-password=shared');
   expect(saved.code).toBe(1);
   await annotate(path, { 'chatelaine-locations': null });
-  expect((await run(line, { types: ['2', '1'] })).code).toBe(0);
+  const rotated = await run(line, { types: ['2', 'y'] });
+  expect(rotated.code, rotated.text).toBe(0);
 });
 
 test('the answer that a key protects stored data is saved without a confirmation', async () => {

@@ -7,7 +7,7 @@ import {
   startFleetWorld,
 } from '../../support/fleet-world.ts';
 import { manifest, vaultStore } from '../../unit/adapters/cluster.ts';
-import { ask, buttonsOf, pressAndSee } from './ask.ts';
+import { ask, buttonsOf, pressAndSee, runAnyway } from './ask.ts';
 
 let world: FleetWorld;
 
@@ -74,7 +74,7 @@ describe('a path that both clusters read', () => {
 
   test('is delivered only to the cluster that the target names', async () => {
     const { states } = await open();
-    const named = await ask(world, '/secret rotate staging:media/jellyfin api-key --confirm');
+    const named = await runAnyway(world, '/secret rotate staging:media/jellyfin api-key');
     expect(named.state).toBe('warning');
     expect(changedServers()).toEqual(['kubernetes-staging']);
 
@@ -107,7 +107,7 @@ describe('a path that both clusters read', () => {
 
   test('is synced in one cluster, and the others are only checked', async () => {
     const { states } = await open();
-    await ask(world, '/secret rotate staging:media/jellyfin api-key --confirm');
+    await runAnyway(world, '/secret rotate staging:media/jellyfin api-key');
     expect((await ask(world, '/secret sync staging:media/jellyfin')).state).toBe('warning');
 
     await ask(world, '/secret sync media/jellyfin');

@@ -5,7 +5,7 @@ import { channels, people } from '../../../playground/slack/seed.ts';
 import { namesOf, showEntry } from '../../../playground/text-client.ts';
 import { startBotWorld } from '../../support/bot-world.ts';
 import { withApps } from './apps.ts';
-import { ask, buttonsOf, cardsOf } from './ask.ts';
+import { ask, buttonsOf, cardsOf, runAnyway } from './ask.ts';
 
 const rotate = '/secret rotate media/web api-key';
 
@@ -68,7 +68,7 @@ test('the pause between writes doesn’t apply to a value that broke an app', as
   world.kubernetes.setBehavior('media/web', { crashes: 'on new value' });
   expect((await ask(world, rotate)).text).toContain('crashes');
   world.kubernetes.setBehavior('media/web', {});
-  expect((await ask(world, `${rotate} --confirm`)).state).toBe('success');
+  expect((await runAnyway(world, rotate)).state).toBe('success');
   expect((await ask(world, rotate)).text).toContain('Wait at least');
   expect(version()).toBe(3);
 });

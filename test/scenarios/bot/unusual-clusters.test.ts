@@ -7,7 +7,7 @@ import { homelab } from '../../../playground/vault/seed.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
 import { fastClock } from '../../support/fast-clock.ts';
 import { untilPasses } from '../../support/until.ts';
-import { ask } from './ask.ts';
+import { ask, pressAndSee } from './ask.ts';
 
 const homelabStore = { kind: 'ClusterSecretStore', name: 'vault' };
 const container = { name: 'app', image: 'registry.example/app:1' };
@@ -387,13 +387,13 @@ test.each([
   expect(card.text.includes('belongs to the current tls.key')).toBe(warns);
 });
 
-test('Slack asks before it changes a value that the Vault server reads, and a script is warned', async () => {
+test('the bot asks before it changes a value that the Vault server reads', async () => {
   const question = await ask(world, '/secret rotate safe/hsm token', { about: 'safe/hsm' });
   expect(question.text).toContain('Does the Vault server need this value');
   const preview = await ask(world, '/secret leaked safe', { about: 'safe' });
   expect(preview.text).toContain('Does the Vault server need this value');
   expect(world.vault.versions('safe/hsm')).toHaveLength(1);
-  const result = await ask(world, '/secret rotate safe/hsm token --confirm', { about: 'safe/hsm' });
+  const result = await pressAndSee(world, question.entry, 'Run anyway', { about: 'Rotated' });
   expect(result.state, result.text).toBe('success');
   expect(result.text).toContain('The Vault server’s own pods read this value');
 });

@@ -199,7 +199,12 @@ test.each([
     1,
     /Until the leak is recorded.*VAULT_ADDR isn’t set/s,
   ],
-  ['secret sync media/jellyfin --yes --config a.yaml', { CHATELAINE_OWN_LOGIN: '1' }, 2, /unknown flag/],
+  [
+    'secret sync media/jellyfin --yes --config a.yaml',
+    { CHATELAINE_OWN_LOGIN: '1' },
+    1,
+    /a.yaml: file not found/,
+  ],
   ['mcp', { CHATELAINE_OWN_LOGIN: '1' }, 1, /chatelaine.yaml: file not found/],
   ['secret sync media/jellyfin --yes', {}, 2, /unknown flag/],
   ['secret sync media/jellyfin --own-login --config a.yaml', {}, 2, /unknown flag/],

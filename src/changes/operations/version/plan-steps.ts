@@ -4,7 +4,7 @@ import { noWayBack, type PlanKey, type PlanStep } from '../../../core/plan.ts';
 import type { PlanViewer } from '../../../engine/operation.ts';
 import { inVault } from '../../../engine/plan-steps.ts';
 import type { Recipe } from '../../../keys/values/generate.ts';
-import { describeDroppedVersion, type VersionState } from '../../write/state.ts';
+import { describeDroppedVersion, reasonOfDrop, type VersionState } from '../../write/state.ts';
 
 export function writeStep(
   { mount, path, before, destroysPrevious, dropsWorking }: VersionState,
@@ -15,7 +15,7 @@ export function writeStep(
     ...inVault(`${mount}/${path}`, viewer),
     version: before + 1,
     ...(dropsWorking && {
-      reason: dropsWorking.protectsData ? 'drops-encryption-key' : 'drops-working-version',
+      reason: reasonOfDrop(dropsWorking),
       message: describeDroppedVersion(dropsWorking),
     }),
     ...(destroysPrevious && { reason: noWayBack.reason, message: noWayBack.message }),

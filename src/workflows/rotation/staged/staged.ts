@@ -16,7 +16,7 @@ import { notificationOf } from '../../../engine/operation-message.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
 import { watchDeliveries } from '../watch-deliveries.ts';
 import { otherStageLines, stagedCard, stagedFacts } from './cards.ts';
-import { planStage, stageLocks } from './plan.ts';
+import { planAnsweredStage, stageLocks } from './plan.ts';
 import { stepsOfStages } from './plan-steps.ts';
 import { operationOf, StagedState, type StageWork, stateOfWork } from './state.ts';
 
@@ -108,7 +108,8 @@ async function runCurrentStage(context: StepContext<StagedState>): Promise<void>
   // A bot pod that took over may still be loading the clusters. Planning deals with any that don't load in time.
   if (context.takenOver > 0 && currentWork(context.state) === undefined) await waitForClusters(context);
   const planning = { ...context, settings, secrets: secretsIn(context, context.actor) };
-  const work = currentWork(context.state) ?? (await planStage(planning, target, request));
+  const work =
+    currentWork(context.state) ?? (await planAnsweredStage(planning, target, request, context.answers));
   if (currentWork(context.state) === undefined) await context.save(withWork(context.state, work));
   await context.lock(stageLocks(context.vault, target, work));
   await runChild(operationOf(work), stageContext(context, work), {

@@ -333,7 +333,7 @@ describe('a first-start admin password without a check', () => {
 
   test('is orange, points to init, and keeps its versions after a leak', async () => {
     const { harness } = openGitea();
-    const card = await harness.ask(leaked);
+    const card = await harness.runAnyway(`secret leaked ${path}`);
     expect(card.state).toBe('warning');
     expect(wordsOf(card)).toMatch(/Gitea may have ignored.*chatelaine init/s);
     expect(isKept(harness)).toBe(true);
@@ -341,7 +341,7 @@ describe('a first-start admin password without a check', () => {
 
   test('isn’t verified by a later sync or status', async () => {
     const { harness } = openGitea();
-    await harness.ask(rotate);
+    await harness.runAnyway(rotate);
     expect((await harness.ask(`secret sync ${path}`)).state).toBe('warning');
     expect((await harness.ask(`secret status ${path}`)).state).not.toBe('success');
   });
@@ -359,15 +359,17 @@ describe('a first-start admin password without a check', () => {
     async (words) => {
       const { harness } = openGitea();
       await harness.ask(`secret policy ${words}`);
-      expect((await harness.ask(rotate)).state).toBe('warning');
+      expect((await harness.runAnyway(rotate)).state).toBe('warning');
     },
   );
 
   test('leaks again after a person has closed an earlier rotation, and that leak stays open', async () => {
     const { harness } = openGitea();
-    for (const line of [rotate, `secret mark-revoked ${path} api-key`]) await harness.ask(line);
+    await harness.runAnyway(rotate);
+    await harness.ask(`secret mark-revoked ${path} api-key`);
     expect((await harness.ask(`secret sync ${path}`)).state).toBe('success');
-    for (const line of [leaked, `secret sync ${path}`]) await harness.ask(line);
+    await harness.runAnyway(`secret leaked ${path}`);
+    await harness.ask(`secret sync ${path}`);
     expect(await todo(harness)).toContain('leaked');
   });
 

@@ -189,7 +189,7 @@ describe('secret rotate', () => {
       'api-key',
       'smtp',
     ]);
-    const first = await harness.ask('secret rotate media/plex');
+    const first = await harness.runAnyway('secret rotate media/plex');
     expect(shownText(first)).toContain('✓ wrote v1 to Vault ');
     expect(harness.vault.secrets.get('media/plex')?.versions.at(-1)?.get('claim')).toMatch(/^\w{32}$/);
   });
@@ -198,7 +198,7 @@ describe('secret rotate', () => {
     const harness = openHarness();
     harness.cluster.add(externalSecret('media/plex', ['media/plex#claim']));
     harness.cluster.readOnce.push('claim' as KeyName);
-    expect((await harness.ask('secret rotate media/plex')).state).toBe('success');
+    expect((await harness.runAnyway('secret rotate media/plex')).state).toBe('success');
     const again = await harness.ask('secret rotate media/plex');
     expect(again.state).toBe('failure');
     expect(wordsOf(again)).toContain('Change it in the database first');

@@ -142,7 +142,7 @@ describe('a generated value that no pod has run with', () => {
     await harness.ask(`secret sync ${path}`);
     expect(isReadable(7)).toBe(true);
     expect(await todo()).toEqual(['leaked-versions delete']);
-    await harness.ask(`secret sync ${path} --delete-leaked`);
+    await harness.runAnyway(`secret sync ${path} --delete-leaked`);
     expect(isReadable(7)).toBe(false);
   });
 
@@ -154,7 +154,7 @@ describe('a generated value that no pod has run with', () => {
     await harness.ask(`secret mark-revoked ${path} cookie --unused`);
     await harness.ask(`secret sync ${path}`);
     expect(isReadable(7)).toBe(true);
-    await harness.ask(`secret sync ${path} --delete-leaked`);
+    await harness.runAnyway(`secret sync ${path} --delete-leaked`);
     expect(isReadable(7)).toBe(false);
   });
 
@@ -283,7 +283,7 @@ describe.each([
     expect(wordsOf(await set(key, '--replace-encryption-key'))).toContain('Backups');
     expect(isReadable(7)).toBe(true);
     expect(wordsOf(await harness.ask(`secret sync ${path} --delete-leaked --dry-run`))).toContain('Backups');
-    const card = await harness.ask(`secret sync ${path} --delete-leaked`, { ...shell, id: 'U0ADMIN' });
+    const card = await harness.runAnyway(`secret sync ${path} --delete-leaked`, { ...shell, id: 'U0ADMIN' });
     expect(wordsOf(card)).toContain('Backups');
     expect(isReadable(7)).toBe(false);
   });

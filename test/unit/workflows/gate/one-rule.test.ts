@@ -1,12 +1,12 @@
 /** Runs every finding on every route. Wherever a person is asked, nobody else changes Vault or a pod. */
 
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { localActor } from '../../../../src/interfaces/terminal/local-actor.ts';
 import { exitCodeOf, reportAnswer } from '../../../../src/interfaces/terminal/result.ts';
 import { rules } from '../../../../src/workflows/gate/rules.ts';
 import { surprises } from '../../../../src/workflows/gate/surprises.ts';
-import { externalSecret, workload } from '../../../support/fake-cluster.ts';
-import { admin, canary, shell } from '../../../support/harness.ts';
+import { externalSecret, reads, workload } from '../../../support/fake-cluster.ts';
+import { admin, canary, clock, shell } from '../../../support/harness.ts';
 import { findings, limitVersions } from './findings.ts';
 import { app, changeSecret, flatText, openWorld, routes, situations, type World } from './world.ts';
 
@@ -177,6 +177,38 @@ describe('a finding that appears after the plan', () => {
     expect(world.vault.store.entry(app).current).toBe(7);
   });
 
+  test('stops an entered value that would now destroy the only version', async () => {
+    const world = await openWorld(routes['set by page']);
+    const link = await world.ask(await world.line());
+    limitVersions(world, 1);
+    expect((await world.submit(link)).state).toBe('refused');
+    expect(world.vault.store.entry(app).current).toBe(7);
+  });
+
+  test('doesn’t keep a value that is already written from the apps', async () => {
+    const world = await openWorld(routes.rotate);
+    const patch = world.vault.patch.bind(world.vault);
+    world.vault.patch = async (...args) => {
+      situations.missingKey(world);
+      const now = clock.monotonic();
+      vi.spyOn(clock, 'monotonic').mockReturnValue(now + 31_000);
+      onTestFinished(() => vi.mocked(clock.monotonic).mockRestore());
+      return patch(...args);
+    };
+    await world.ask(await world.line());
+    expect(world.cluster.restarted).toEqual([app]);
+  });
+
+  test('isn’t covered by the answer about another cause', async () => {
+    const world = await openWorld(routes.batch);
+    findings.undeliverable.arrange(world);
+    afterPlan(world, ({ cluster }) => {
+      cluster.outages = [{ ...cluster.outages[0], problem: { code: 'webhook-down' } }];
+    });
+    expect(flatText(await world.runAnyway(await world.line()))).toContain('Nobody has confirmed that');
+    expect(world.vault.store.entry(app).current).toBe(7);
+  });
+
   test('doesn’t discard an entered value, if no value would be lost', async () => {
     const world = await openWorld(routes['set by page']);
     const link = await world.ask(await world.line());
@@ -201,4 +233,14 @@ test('putting a lost half of a TLS pair back asks nothing', async () => {
   const world = await openWorld(routes['set a missing key by page']);
   changeSecret(world, { templateUses: [{ as: 'tls.key', path: [world.key] }] });
   expect((await send(world, await world.line())).hasActed).toBe(true);
+});
+
+test('a new key beside half of a TLS pair doesn’t hide the question', async () => {
+  const world = await openWorld(routes['set by page']);
+  changeSecret(world, {
+    templateUses: [{ as: 'tls.key', path: [world.key] }],
+    reads: [app, `${app}#added`].map(reads),
+  });
+  const { result, text } = await send(world, `${await world.line()} added`);
+  expect(result.plan?.findings, text).toContain('half-of-tls-pair');
 });

@@ -3,6 +3,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { backupsIssuer } from '../../../../../playground/issuers/backups.ts';
 import { startGarageStandIn } from '../../../../../playground/issuers/garage.ts';
+import { runAnyway } from '../../../../scenarios/bot/ask.ts';
 import { type BotWorld, startBotWorld } from '../../../../support/bot-world.ts';
 import { startFleetWorld, untilLoaded } from '../../../../support/fleet-world.ts';
 import { startSimulatedPostgresql } from '../../../../support/simulated-postgresql.ts';
@@ -85,7 +86,7 @@ test('a rotation in one cluster revokes nothing that another uses, and suggests 
     world.staging.kubernetes.put({ apiVersion, kind, metadata, spec });
   }
   await untilLoaded(world);
-  const { text } = await world.say(`/secret rotate staging:${path} --confirm`);
+  const { text } = await runAnyway(world, `/secret rotate staging:${path}`);
   expect(keys()).toEqual(['valid', 'valid']);
   await succeeds(/revoke it, run (.*)\./.exec(text)?.[1] ?? '');
   expect(keys()).toEqual(['disabled', 'valid']);

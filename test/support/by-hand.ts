@@ -32,11 +32,15 @@ export function leaveReceipt(
 }
 
 /** Like `leaveReceipt`, for the playground's mock servers. */
-export async function leaveReceiptInWorld({ vault, slack }: Pick<World, 'vault' | 'slack'>, path: string) {
+export async function leaveReceiptInWorld(
+  { vault, slack }: Pick<World, 'vault' | 'slack'>,
+  path: string,
+  id?: string,
+) {
   const url = `${vault.url}/v1/kv/metadata/${path}`;
   const headers = { 'x-vault-token': vault.rootToken, 'content-type': 'application/merge-patch+json' };
   const { current_version: version, versions } = (await (await fetch(url, { headers })).json()).data;
-  const request = await untilPasses(() => lastMatch(slack.history, waitingRequest));
+  const request = id ?? (await untilPasses(() => lastMatch(slack.history, waitingRequest)));
   const written = { version, createdTime: versions[version].created_time };
   const patch = receiptPatch(written, request, Object.keys(vault.read(path).data));
   await fetch(url, { method: 'PATCH', headers, body: JSON.stringify({ custom_metadata: patch }) });

@@ -1,6 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { BotWorld } from '../../support/bot-world.ts';
 import { waitFor } from '../../support/until.ts';
+import { runAnyway } from './ask.ts';
 import { expectCard, expectNothingChanged, standing, startFaultyWorld, storeIsReady } from './faulty.ts';
 
 let world: BotWorld;
@@ -129,12 +130,9 @@ describe('Vault', () => {
 
   test('404: recreates a missing path, but not a path whose latest version is deleted', async () => {
     await vaultAsRoot('DELETE', 'kv/metadata/media/gone');
-    await expectCard(
-      world,
-      '/secret rotate media/gone --confirm',
-      'success',
-      'Version 1 is live in media/gone. Restarted the workload.',
-    );
+    const recreated = await runAnyway(world, '/secret rotate media/gone');
+    expect(recreated.state).toBe('success');
+    expect(recreated.text).toContain('Version 1 is live in media/gone. Restarted the workload.');
     await vaultAsRoot('DELETE', 'kv/data/media/deleted');
     await expectCard(
       world,

@@ -37,11 +37,12 @@ test('a rotation with two ExternalSecrets and one Deployment makes only the expe
   expect(others).toEqual({
     'POST leases': 2,
     'DELETE leases': 1,
-    // One rules out a repeated request, one makes sure that the bot's version is still the newest, and one looks for leaks.
-    'GET metadata': 5,
+    // One rules out a repeated request, one makes sure that the bot's version is still the newest, one looks for leaks,
+    // and one is for the limit on versions.
+    'GET metadata': 6,
     'GET subkeys': 1,
-    // The mount's limit on versions, which isn't cached.
-    'GET config': 1,
+    // The mount's limit on versions, for the plan and again just before the write.
+    'GET config': 2,
     'PATCH data': 1,
     'PATCH metadata': 2,
     'GET clusters': 2,

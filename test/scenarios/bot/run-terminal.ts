@@ -35,7 +35,7 @@ export interface RunOptions {
   /** Interrupts the CLI, like Ctrl-C, as soon as it logs this text. */
   readonly interruptAt?: string | undefined;
   /** Replaces that Ctrl-C. */
-  readonly interrupt?: (child: ChildProcess) => void;
+  readonly interrupt?: (child: ChildProcess, shown: string) => void;
 }
 
 /** Starts the world. Each run is a separate process without a TTY. */
@@ -83,7 +83,7 @@ export function runProgram(
     const look = (): void => {
       if (interrupted || interruptAt === undefined || !(out + err).includes(interruptAt)) return;
       interrupted = true;
-      interrupt(child);
+      interrupt(child, out + err);
     };
     child.stdout?.on('data', (chunk: Buffer) => {
       out += chunk.toString();

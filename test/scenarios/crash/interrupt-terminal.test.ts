@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { leaveReceiptInWorld } from '../../support/by-hand.ts';
 import { openShell } from '../bot/run-terminal.ts';
 
 test('Ctrl-C in a terminal immediately hands the operation to a bot pod, and reports it', async () => {
@@ -30,7 +31,10 @@ test('a script’s set that was killed and started again delivers the value', as
   const set = ['secret', 'set', path, 'api-key'];
   const interruptAt = `write kv/${path}`;
   expect((await run(set, { interruptAt, interrupt: (child) => child.kill('SIGKILL') })).code).toBeNull();
-  const write = () => world.vault.write(path, { ...world.vault.read(path).data, 'api-key': 'new' }, 'script');
+  function write(_child, shown: string) {
+    world.vault.write(path, { ...world.vault.read(path).data, 'api-key': 'new' }, 'script');
+    void leaveReceiptInWorld(world, path, /--request ([0-9a-f]{8})/.exec(shown)[1]);
+  }
   const { code, out, err } = await run(set, { interruptAt, interrupt: write });
   expect(code, out + err).toBe(0);
   expect(world.kubernetes.secretValue('media', 'jellyfin-secret', 'api-key')).toBe('new');

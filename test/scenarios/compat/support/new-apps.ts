@@ -18,8 +18,12 @@ export async function addNewApps(installation: Installation): Promise<void> {
   const findButton = () =>
     /secret new media\/notebook --provide [\w-]+/.exec(JSON.stringify(installation.messages()))?.[0];
   await eventually('the message about the new app', () => findButton() !== undefined);
-  // No workload uses the Secret, so Slack would ask whether it exists.
-  await installation.run(`/${findButton()} --confirm`, people.admin);
+  // No workload uses the Secret, so the bot asks whether it exists.
+  await installation.run(`/${findButton()}`, people.admin);
+  const findAnswer = () =>
+    /secret new media\/notebook [^"]*--plan \w{12}/.exec(JSON.stringify(installation.messages()))?.[0];
+  await eventually('the question about the Secret', () => findAnswer() !== undefined);
+  await installation.run(`/${findAnswer()}`, people.admin);
 }
 
 /** A person copies the values of another app. */

@@ -100,17 +100,11 @@ describe('first values', () => {
     return { ...world, card: await result };
   }
 
-  test('ask again before they generate a value for a new reader', async () => {
-    const { card, stored, press, metadata } = await enterWithNewReader(['#JWT_SECRET']);
+  test.each([admin, shell])('ask $id again before they generate a value for a new reader', async (actor) => {
+    const { card, stored, press, metadata } = await enterWithNewReader(['#JWT_SECRET'], actor);
     expect(stored()).toEqual({ N8N_ENCRYPTION_KEY: 'old' });
     expect([...readLocations(await metadata(), ['N8N_ENCRYPTION_KEY']).values()]).toEqual(['encryption-key']);
     expect(shownText(await press(card, 'Try again'))).toContain('also read in media');
-  });
-
-  test('only warn a script', async () => {
-    const { card, stored } = await enterWithNewReader(['#JWT_SECRET'], shell);
-    expect(stored()).toHaveProperty('JWT_SECRET');
-    expect([card.state, shownText(card)]).toEqual(['success', expect.stringContaining('during the wait')]);
   });
 
   test('reach a new reader if nothing is left to generate', async () => {

@@ -3,6 +3,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { enterValue, openWithLogins } from '../../../support/fake-logins.ts';
 import { newestValue } from '../../../support/fake-worker.ts';
+import { shownText } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 
 const path = 'media/jellyfin';
@@ -82,7 +83,7 @@ test('a value that was refused once, and applied later, is covered by a leak', a
   logins.valid = new Set([newestValue(harness, path), 'third']);
   await enterValue(harness, 'third');
   harness.cluster.onRollOut = () => logins.valid.add(newestValue(harness, path)).delete('third');
-  expect((await harness.ask(leaked)).state).toBe('warning');
+  expect((await harness.runAnyway(`secret leaked ${path}`)).state).toBe('warning');
   expect(await todo()).toContain('leaked sync');
 });
 
@@ -106,7 +107,7 @@ describe('a server with a known lockout', () => {
   });
 });
 
-test('a write that drops the last working version runs, with a warning', async () => {
+test('a write that drops the last working version asks, and names that version', async () => {
   const { harness } = open('ignores');
   await harness.ask(`${rotate} --no-rollback`);
   const { metadata } = harness.vault;
@@ -116,5 +117,5 @@ test('a write that drops the last working version runs, with a warning', async (
   });
   for (const cas of [8, 9])
     harness.vault.store.write(path, { data: { 'api-key': `typo-${cas}` }, cas, who: 'someone' });
-  expect(wordsOf(await harness.ask(rotate))).toContain('drops v7 with this write');
+  expect(shownText(await harness.ask(rotate))).toContain('drops v7 with this write');
 });

@@ -39,9 +39,12 @@ test.each([`${path} password`, 'media/ap* --confirm'])(
   async (scope) => {
     const { harness } = open({ 'chatelaine-leaked': 'v7', 'chatelaine-locations': 'password=vault-only' });
     rejectNewValues(harness, path, 'password');
-    for (const line of [`secret rotate ${scope}`, `${rotatePassword} --confirm`]) {
+    for (const run of [
+      () => harness.ask(`secret rotate ${scope}`),
+      () => harness.runAnyway(rotatePassword),
+    ]) {
       const before = newestValue(harness, path, 'password');
-      const card = await harness.ask(line);
+      const card = await run();
       expect(newestValue(harness, path, 'password'), wordsOf(card)).not.toBe(before);
       expect(card.state).toBe('failure');
       expect(JSON.stringify(card)).not.toContain('secret undo');
@@ -87,7 +90,7 @@ describe('an automatic rollback', () => {
   test('restores a clean value next to a leaked one that is in use anyway', async () => {
     const { harness, ask } = open();
     await ask(`secret leaked ${path} --confirm`);
-    await ask(`secret sync ${path} --delete-leaked`);
+    await harness.runAnyway(`secret sync ${path} --delete-leaked`);
     harness.vault.overwrite(path, { 'api-key': canary, password: canary });
     rejectNewValues(harness, path, 'api-key');
     expect(await ask(`secret rotate ${path} api-key`)).toContain('Undid the rotation of api-key');
@@ -99,8 +102,10 @@ describe('undo', () => {
   test('lists a restored value that came between two leaked ones', async () => {
     const leaked = 'leaked:2020-01-01T00:00:00.000Z';
     const values = `api-key=1-3|${leaked}|replacedIn:4|revoke:no,api-key=7-7|${leaked}`;
-    const { ask } = open({ 'chatelaine-leaked': 'v7', 'chatelaine-values': values });
-    expect(await ask(`secret undo ${path} --version 5 --from 7 --confirm`)).toContain('Undid');
+    const { ask, harness } = open({ 'chatelaine-leaked': 'v7', 'chatelaine-values': values });
+    expect(wordsOf(await harness.runAnyway(`secret undo ${path} --version 5 --from 7 --confirm`))).toContain(
+      'Undid',
+    );
     expect(await ask(`secret todo ${path}`)).toContain(`Replace api-key in ${path}: its value has leaked`);
   });
 
@@ -111,7 +116,8 @@ describe('undo', () => {
     expect(await ask(rotatePassword)).toContain('Couldn’t delete the leaked versions');
     const warning = 'password in v8 was reported as leaked';
     expect(await ask(`secret undo ${path}`)).toContain(warning);
-    const result = await report(`secret undo ${path} --confirm`);
+    const question = await report(`secret undo ${path} --confirm`);
+    const result = await report(`secret undo ${path} --confirm --plan ${question.result.plan.id}`);
     expect(wordsOf(result)).toContain(warning);
     expect(exitCodeOf(result)).toBe(3);
     expect(await ask(`secret todo ${path}`)).toMatch(/password.*leak/);
@@ -121,7 +127,7 @@ describe('undo', () => {
     const { harness, ask } = open();
     rejectNewValues(harness, 'media/backups', 's3-key');
     await ask('secret leaked media/backups --confirm');
-    const card = await harness.ask('secret undo media/backups --confirm');
+    const card = await harness.runAnyway('secret undo media/backups --confirm');
     expect(card.state).toBe('warning');
     expect(plainText(card.title)).toBe(
       'Undid the changes to media/backups since v7, but a leaked value is back in use',
@@ -131,7 +137,7 @@ describe('undo', () => {
   test('is orange if it restores an expired value', async () => {
     const { harness, ask } = open({ 'chatelaine-values': 'api-key=1-7|expires:2001-01-01' });
     await ask(`secret rotate ${path} api-key`);
-    const card = await harness.ask(`secret undo ${path} --confirm`);
+    const card = await harness.runAnyway(`secret undo ${path} --confirm`);
     expect(plainText(card.title)).toContain('but an expired value is back in use');
   });
 
@@ -141,7 +147,9 @@ describe('undo', () => {
       'chatelaine-values': 'api-key=1-7|leaked:2001-01-01T00:00:00Z',
     });
     await ask(`secret rotate ${path} api-key`);
-    expect(await ask(`secret undo ${path} --confirm`)).toContain('v7 was reported as leaked');
+    expect(wordsOf(await harness.runAnyway(`secret undo ${path} --confirm`))).toContain(
+      'v7 was reported as leaked',
+    );
     const card = await harness.ask(`secret undo ${path} --version 8 --confirm`);
     expect(card.state).toBe('success');
     expect(await ask(`secret todo ${path}`)).toMatch(/^1 item needs attention\nDelete the leaked versions/);

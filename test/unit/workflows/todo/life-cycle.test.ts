@@ -85,7 +85,7 @@ describe('a vendor’s token', () => {
       'revoked on 2030-03-01, according to U0ADMIN',
     );
     expect(await said(harness, `secret undo ${target}`)).toContain('was reported as revoked');
-    await harness.ask(`secret undo ${target} --confirm`);
+    await harness.runAnyway(`secret undo ${target} --confirm`);
     expect(await work(harness)).toEqual(['revoked: set']);
   });
 

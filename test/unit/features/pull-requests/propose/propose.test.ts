@@ -264,7 +264,9 @@ describe('a key pair', () => {
     'of kind %s has the expected keys, and shows the public key if users need it',
     async (kind, names, shows) => {
       const harness = openGitHarness();
-      expect(plainText((await harness.ask(asked(kind))).title)).toContain('waiting for approval');
+      // An age identity may protect old data, so the bot asks.
+      const card = await (kind === 'age' ? harness.runAnyway(asked(kind)) : harness.ask(asked(kind)));
+      expect(plainText(card.title)).toContain('waiting for approval');
       merge(harness);
       await harness.follow(() => lastOf(harness).state === 'success');
       expect([...dataOf(harness).keys()]).toEqual(names);

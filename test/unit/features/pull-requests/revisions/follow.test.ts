@@ -165,7 +165,7 @@ describe('a key that the reviewer added', () => {
     review.manifest.spec.data = [entry(planned, 'api-key'), entry(planned, 'DB_PASSWORD')];
     review.push();
     await review.merge();
-    await review.harness.ask(review.card().actions[0].command);
+    await review.harness.runAnyway(review.card().actions[0].command);
     await review.harness.follow(() => review.card().state === 'success');
     expect(review.text()).toContain('DB_PASSWORD gets a random value');
   });

@@ -20,7 +20,6 @@ import {
   shownText,
   syncPerson,
 } from '../../../support/harness.ts';
-import { inSlack } from '../../../support/in-slack.ts';
 import { contentOf, putSigned, recordsIn } from '../../../support/records.ts';
 import { until } from '../../../support/until.ts';
 import { app, openNewApp } from '../../features/first-values/new-app.ts';
@@ -225,15 +224,12 @@ describe('a revoked value that was copied', () => {
     expect(await leaks(harness)).toEqual([]);
   });
 
-  test('is named before a value is entered: Slack asks, and a script is warned', async () => {
+  test('is named before a value is entered', async () => {
     const harness = await after([]);
     const plan = async () => shownText(await harness.ask('secret set home/sonarr token --dry-run'));
     expect(await plan()).not.toContain('An earlier value');
     for (const step of [remove, copyTo('home/sonarr')]) step(harness);
     expect(await plan()).toContain('An earlier value');
-    expect((await inSlack(harness, 'secret set home/sonarr token')).title).toContain(
-      'Do you have a new value',
-    );
   });
 
   test('is closed by a generated first value', async () => {

@@ -164,7 +164,7 @@ describe('a request from the form', () => {
   test('creates a bootstrap secret without storing it in Vault', async () => {
     const card = await asker.askByForm('bootstrap', {
       target: 'media/recyclarr',
-      properties: 'webhook-token',
+      properties: 'session-key',
     });
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
@@ -172,7 +172,7 @@ describe('a request from the form', () => {
       outcome: 'media/recyclarr has been created',
       seen: 'Secret media/recyclarr is in the inventory of flux-system/apps',
     });
-    noted.note('media/recyclarr', await noted.inSecret('recyclarr', 'webhook-token'));
+    noted.note('media/recyclarr', await noted.inSecret('recyclarr', 'session-key'));
     expect((await asRoot('GET', 'kv/metadata/media/recyclarr')).status).toBe(404);
   });
 

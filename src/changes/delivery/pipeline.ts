@@ -5,7 +5,6 @@
 
 import type { VaultWrite } from '../../core/ports/secret-sync.ts';
 import type { OperationStep, StepContext } from '../../engine/operation.ts';
-import { type RemovalRules, recordRemovals } from '../lost/record-removals.ts';
 import { waitForPlannedClusters } from './plan/loading-clusters.ts';
 import { recheckDelivery } from './recheck-delivery.ts';
 import { deliverInOrder, reportAddedClusters, splitByCluster } from './rollout-order.ts';
@@ -21,16 +20,6 @@ export async function prepareClusters(
 ): Promise<void> {
   await waitForPlannedClusters(context, isUnwritten);
   await prepareDelivery(context, isUnwritten || !context.isResumed);
-}
-
-/** Has External Secrets copy the value into each Kubernetes Secret of the first cluster. */
-export async function syncFirstCluster(
-  context: StepContext<DeliveryState>,
-  written?: VaultWrite,
-  { acceptsRemovals }: Pick<RemovalRules, 'acceptsRemovals'> = {},
-): Promise<void> {
-  await recordRemovals(context, { written, acceptsRemovals });
-  await syncReaders(splitByCluster(context)[0].context, written);
 }
 
 /**

@@ -15,10 +15,8 @@ export async function answerFindings(
   request: DispatchRequest,
   answer: CommandReply,
 ): Promise<CommandReply> {
-  const { card, pending, outcome } = answer;
-  const isQuestion =
-    pending?.is === 'plan' && pending.findings && !pending.isPreview && outcome !== 'planned';
-  if (card === undefined || !isQuestion) return answer;
+  const { card } = answer;
+  if (card === undefined || !asksAboutFindings(answer)) return answer;
   const { runs = [], others = [] } = Object.groupBy(card.actions ?? [], ({ command }) =>
     'plan' in command.args ? 'runs' : 'others',
   );
@@ -27,6 +25,12 @@ export async function answerFindings(
   if (action === undefined) return declinedAnswer(request);
   const confirmed = { ...requestOf(dispatcher, request, action), deliveryId: randomUUID() };
   return answerFindings({ dispatcher, questions }, confirmed, await dispatcher.run(confirmed));
+}
+
+function asksAboutFindings({ pending, outcome }: CommandReply): boolean {
+  return (
+    pending?.is === 'plan' && pending.findings !== undefined && !pending.isPreview && outcome !== 'planned'
+  );
 }
 
 async function chooseAction(questions: Questions, actions: readonly Action[]): Promise<Action | undefined> {

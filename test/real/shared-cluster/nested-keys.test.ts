@@ -119,7 +119,9 @@ describe('nested keys on real servers', () => {
   });
 
   it('rotates the top-level key if a nested one has the same name, because External Secrets reads that one', async () => {
-    await say('/secret rotate media/wiki signing.key --location vault-only --confirm');
+    // The name looks like that of a private key.
+    const rotate = '/secret rotate media/wiki signing.key --location vault-only --confirm';
+    await say(`${rotate} ${/--plan \w{12}/.exec(await say(rotate))[0]}`);
     const { KEY: key } = await inSecret();
     expect(key).toEqual(generated);
     expect(await inVault()).toMatchObject({ signing: { key: 'nested' }, 'signing.key': key });

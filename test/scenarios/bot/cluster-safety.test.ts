@@ -161,9 +161,7 @@ test('a vault-only key that an unreachable cluster reads is rotated only if the 
     expect(refused.text).toMatch(/cluster staging, so it can’t tell whether a database there/);
   }
   expect(appState(world.production).version).toBe(7);
-  expect((await runAnyway(world, '/secret rotate production:media/jellyfin api-key')).state).toBe(
-    'warning',
-  );
+  expect((await runAnyway(world, '/secret rotate production:media/jellyfin api-key')).state).toBe('warning');
   expect(appState(world.production)).toMatchObject({ version: 8, synced: true });
 });
 

@@ -8,7 +8,7 @@ import type { VersionChange } from '../../../keys/metadata/changes.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { afterDelivery } from '../../delivery/after-delivery.ts';
 import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
-import { restartClusters, syncFirstCluster } from '../../delivery/pipeline.ts';
+import { restartClusters } from '../../delivery/pipeline.ts';
 import { waitForPlannedClusters } from '../../delivery/plan/loading-clusters.ts';
 import { type DeliveryState, isBroken } from '../../delivery/state.ts';
 import { prepareDelivery } from '../../delivery/steps/prepare.ts';
@@ -27,6 +27,7 @@ import { recordStaleRead, retractVerifiedVersion } from '../../write/record-vers
 import type { VersionState } from '../../write/state.ts';
 import { watchVersion } from '../../write/watch-version.ts';
 import { writeValues } from '../../write/write-step.ts';
+import { syncFirstCluster } from '../first-sync.ts';
 import { noteLateLeak } from '../restore/late-leak.ts';
 
 /**

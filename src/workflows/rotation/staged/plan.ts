@@ -14,7 +14,7 @@ import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
 import { findSecretToChange } from '../../../keys/selection/choose-path.ts';
 import { lacksAnswer } from '../../gate/surprises.ts';
 import { kindFor, kindNamed, rotationLocks } from '../kinds/kinds.ts';
-import { needsAnswer, planWithSurprises } from '../unanswered.ts';
+import { planWithSurprises, unansweredRefusal } from '../unanswered.ts';
 import { operationOf, type StagedRequest, type StageWork, stateOfWork } from './state.ts';
 
 /**
@@ -54,7 +54,7 @@ export async function planAnsweredStage(
   );
   const open = surprises.filter((each) => lacksAnswer(each, answers));
   assertNoRefusal(
-    open.map((each) => needsAnswer(target, staged.properties, each)),
+    open.map((each) => unansweredRefusal(target, staged.properties, each)),
     `changing ${target}`,
   );
   return planned;

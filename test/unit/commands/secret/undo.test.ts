@@ -208,7 +208,9 @@ describe('secret undo with the worker', () => {
     const { harness } = await openRotated();
     const custom = () => harness.vault.secrets.get(path)!.custom;
     custom()['chatelaine-leaked'] = 'v7';
-    expect(wordsOf(await harness.runAnyway(`${undo} --confirm`))).toContain('The leaked values are back in Vault');
+    expect(wordsOf(await harness.runAnyway(`${undo} --confirm`))).toContain(
+      'The leaked values are back in Vault',
+    );
     expect(custom()['chatelaine-leaked']).toBe('v9');
   });
 

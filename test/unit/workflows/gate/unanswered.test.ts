@@ -4,11 +4,10 @@ import { describe, expect, test } from 'vitest';
 import { dataRecord } from '../../../../src/workflows/lost-data/record.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
-import { clock, mediaPerson, shell } from '../../../support/harness.ts';
+import { mediaPerson, shell } from '../../../support/harness.ts';
 import { inSlack } from '../../../support/in-slack.ts';
 import { failListsOf } from '../../../support/records.ts';
 import { waitFor } from '../../../support/until.ts';
-import { call } from '../../features/first-values/new-app.ts';
 import { failPodLists, failProbes } from './findings.ts';
 import { app, flatText, openWorld, routes, type World } from './world.ts';
 

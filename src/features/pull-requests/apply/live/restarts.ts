@@ -33,7 +33,7 @@ function editTimeOf({ editedAt = 0 }: SyncedSecret): number {
 }
 
 /** A Reloader annotation shows nothing, because Reloader may be down, or may not watch the namespace. */
-export async function checkRestarts(context: ApplyContext, call: Call): Promise<Restarts> {
+export async function checkRestartedPods(context: ApplyContext, call: Call): Promise<Restarts> {
   const { state, cluster, workloads, secretSync, vault } = context;
   const { object, progress, path } = state;
   if (progress.change !== 'add' || progress.secret === undefined) return 'done';

@@ -22,7 +22,7 @@ import {
   type StepProgress,
 } from '../../../../workflows/proposals/proposal.ts';
 import type { CheckResult } from './check.ts';
-import { checkRestarts } from './restarts.ts';
+import { checkRestartedPods } from './restarts.ts';
 
 /** Once the ExternalSecret has synced, checks the database and the workloads that use its Secret. */
 export async function checkUsers(
@@ -36,7 +36,7 @@ export async function checkUsers(
   const isDone = result !== 'not-yet' && 'state' in result && result.state === 'done';
   if (!isDone) return result;
   // This comes first, so that the pods whose health is checked are the restarted ones.
-  const restarts = await checkRestarts(context, call);
+  const restarts = await checkRestartedPods(context, call);
   const working = await checkWorkloads(context, secret, result, call);
   if (working !== result) return working;
   const checked = await checkOtherHolders(context, result, call);

@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { commands } from '../../../../../commands/index.ts';
 import type { Actor } from '../../../../../src/core/names/names.ts';
 import type { DispatchRequest } from '../../../../../src/interfaces/dispatcher/dispatcher-interface.ts';
@@ -148,4 +148,3 @@ test.each([
   });
   expect(harness.cluster.restarted).toEqual(['media/jellyfin']);
 });
-

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkRestarts } from '../../../../../../src/features/pull-requests/apply/live/restarts.ts';
+import { checkRestartedPods } from '../../../../../../src/features/pull-requests/apply/live/restarts.ts';
 import { externalSecret, workload } from '../../../../../support/fake-cluster.ts';
 import { nightContext, openHarness } from '../../../../../support/harness.ts';
 
@@ -37,5 +37,5 @@ test.for([
     progress: { change: 'add', secret: 'web' },
   };
   const context = { ...nightContext(harness), state };
-  expect(await checkRestarts(context, context.call)).toBe(expected);
+  expect(await checkRestartedPods(context, context.call)).toBe(expected);
 });

@@ -55,6 +55,8 @@ describe('losing the active node of a real Raft cluster during a rotation', () =
       cluster: cluster(),
       files: await writeBotFiles(cluster()),
       bundle,
+      // Without them, the bot couldn't tell whether a standby has served the sync.
+      replicas: cluster().vault.replicas,
       async gate(moment, { server, method, url }) {
         const isWrite = server === 'vault' && method === 'PATCH' && url.startsWith('/v1/kv/data/');
         if (!isWrite || trap?.moment !== moment) return;
@@ -109,9 +111,15 @@ describe('losing the active node of a real Raft cluster during a rotation', () =
     await fix(loss.how);
     const [card = '', ...more] = last();
     expect(more).toEqual([]);
-    expect(card).toMatch(/Version 2 is live in media\/[\w-]+\. Restarted the workload\./);
+    // A node that doesn't respond to the bot may still serve the old value to External Secrets.
+    expect(card).toMatch(
+      loss.how === 'kill'
+        ? RegExp(`Version 2 is in Vault.*had reached ${lost.name}\\.`, 's')
+        : /Version 2 is live/,
+    );
+    expect(card).toMatch(/restarted/i);
     // Without the response, the bot can't know who wrote the next version.
-    expect(stateOf(card)).toBe(loss.moment === 'done' ? 'warning' : 'success');
+    expect(stateOf(card)).toBe(loss.moment === 'done' || loss.how === 'kill' ? 'warning' : 'success');
     // An open connection to the Service may still lead to the restored node, which serves outdated reads until it has caught up.
     const { vault } = cluster();
     const { address } = await vault.active();

@@ -115,9 +115,8 @@ describe('losing the active node of a real Raft cluster during a rotation', () =
     expect(card).toMatch(
       loss.how === 'kill'
         ? RegExp(`Version 2 is in Vault.*had reached ${lost.name}\\.`, 's')
-        : /Version 2 is live/,
+        : /Version 2 is live in media\/[\w-]+\. Restarted the workload\./,
     );
-    expect(card).toMatch(/restarted/i);
     // Without the response, the bot can't know who wrote the next version.
     expect(stateOf(card)).toBe(loss.moment === 'done' || loss.how === 'kill' ? 'warning' : 'success');
     // An open connection to the Service may still lead to the restored node, which serves outdated reads until it has caught up.

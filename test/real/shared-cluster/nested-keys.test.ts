@@ -7,6 +7,7 @@ import { writeCommand } from '../../../src/changes/entry/command.ts';
 import { renderShellCommand } from '../../../src/core/cards/shell-command.ts';
 import { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { exemptPermit } from '../../../src/core/permit.ts';
+import { runAnyway } from '../../scenarios/bot/ask.ts';
 import { buildBundle } from '../../support/bundle.ts';
 import { type BotProcess, startBotProcess } from '../../support/start-bot.ts';
 import { bringByHand } from '../bring-value.ts';
@@ -120,8 +121,7 @@ describe('nested keys on real servers', () => {
 
   it('rotates the top-level key if a nested one has the same name, because External Secrets reads that one', async () => {
     // The name looks like that of a private key.
-    const rotate = '/secret rotate media/wiki signing.key --location vault-only --confirm';
-    await say(`${rotate} ${/--plan \w{12}/.exec(await say(rotate))[0]}`);
+    await runAnyway({ slack }, '/secret rotate media/wiki signing.key --location vault-only --confirm');
     const { KEY: key } = await inSecret();
     expect(key).toEqual(generated);
     expect(await inVault()).toMatchObject({ signing: { key: 'nested' }, 'signing.key': key });

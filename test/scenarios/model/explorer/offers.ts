@@ -59,7 +59,8 @@ function dryRunOf({ name, line }: BotCommand, { keys }: World): string {
   const words = [...line.split(' ').filter((word) => word !== '--dry-run'), '--dry-run'];
   if (name !== 'secret set') return words.join(' ');
   const pair = keys.find((key) => line.includes(` ${key.idKey} ${key.name}`));
-  return [...words.filter((word) => word !== pair?.idKey), '--from-file', '-'].join(' ');
+  const file = words.includes('--from-file') ? [] : ['--from-file', '-'];
+  return [...words.filter((word) => word !== pair?.idKey), ...file].join(' ');
 }
 
 export function asksForKey(report: Report | undefined): boolean {

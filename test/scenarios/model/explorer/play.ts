@@ -294,7 +294,7 @@ class Stage implements Surroundings {
     const line = ['secret', verb, words.includes(path) ? path : secretName(state), ...words, ...file].join(
       ' ',
     );
-    const running = inPod('first', () => this.bot.run(line, `move-${state.moves}`));
+    const running = inPod('first', () => this.#runAndAnswer(line, `move-${state.moves}`));
     const report = await this.finish(running, () => this.#wasKilled);
     if (this.#wasKilled) this.bot = startBot(this, 'successor');
     const isIdle = () => this.calls?.isOver !== false && !hasOpenJournal(this.leases.stored.values());
@@ -304,6 +304,19 @@ class Stage implements Surroundings {
     if (entered !== undefined && allData(state).length === versions) Object.assign(state.servers, servers);
     const isLeft = this.calls !== undefined && report?.result.outcome === 'in-progress';
     return this.#wasKilled || isLeft ? undefined : report;
+  }
+
+  /** The person means the command, and so accepts its findings. Only `--confirm` stands for giving up an app's data. */
+  async #runAndAnswer(line: string, id: string): Promise<Report> {
+    const report = await this.bot.run(line, id);
+    const { outcome, plan } = report.result;
+    if (outcome !== 'not-started' || plan?.findings === undefined || line.includes('--plan')) return report;
+    const losesData = plan.findings.some((code) =>
+      ['encryption-key-lost', 'generated-over-running'].includes(code),
+    );
+    return losesData && !line.includes('--confirm')
+      ? report
+      : this.bot.run(`${line} --plan ${plan.id}`, `${id}-answer`);
   }
 
   async #runAside(line: string): Promise<void> {

@@ -56,7 +56,7 @@ test('a rollback isn’t rolled back again', async () => {
 
 test('a reverted request can be made again', async () => {
   const world = await openMarkedWorld({ deployer: 'argocd' });
-  const request = 'secret new home/paperless webhook-token --source webhook-token=generate';
+  const request = 'secret new home/paperless webhook-token';
   await world.restore(marks.reverted.stored, 'chatelaine-reverted');
   expect((await world.run(request)).outcome).toBe('failed');
   await world.restore(marks.reverted.stored);

@@ -64,7 +64,7 @@ const longer = [
 const risks = [
   'app: secret rotate apps/web password --confirm (the app crashes with new values); secret rotate apps/web cookie --confirm (the app crashes with new values)',
   'plain-first-start: write without GF_SECURITY_ADMIN_PASSWORD outside; secret leaked apps/web --confirm; follow the to-do list',
-  'plain-token-paused: secret set apps/web token (working value); revoke the v1 token as told',
+  'plain-token-paused: secret set apps/web token (working value); follow the to-do list',
   'line-break: secret rotate apps/web password --confirm (the app crashes with new values); secret set apps/web password (same value)',
   'plain-token: secret set apps/web token (working value); revoke the v1 token as told; secret undo apps/web --version 1 --from 2 --confirm',
   'plain-token: secret set apps/web token (working value, the app crashes with new values)',
@@ -117,7 +117,7 @@ const hardStates = [
   'accepts-both: secret leaked apps/web --confirm (the servers are down); secret dismiss apps/web password --kind leaked --reason harmless; secret leaked apps/web --confirm (the app crashes with new values)',
   'vendor: secret set apps/web token (same value); secret leaked apps/web --confirm (the bot is killed after the write); secret set apps/web token (working value); secret leaked apps/web --confirm (the servers are down)',
   'app: write password outside; sync and restart outside; secret rotate apps/web cookie --confirm (the app crashes with new values); secret rotate apps/web password --no-rollback --confirm',
-  'first-start-name: secret leaked apps/web --confirm (the bot is killed after the write); secret undo apps/web --version 1 --from 2 --confirm; destroy v1; secret undo apps/web --version 2 --from 3 --confirm',
+  'first-start-name: secret leaked apps/web --confirm; secret rotate apps/web GF_SECURITY_ADMIN_PASSWORD --confirm (the bot is killed after the write); secret undo apps/web --version 1 --from 2 --confirm; destroy v1; secret undo apps/web --version 2 --from 3 --confirm',
   'accepts-both: secret leaked apps/web --confirm; roll back to v1 outside; destroy v1',
   'short-history: secret leaked apps/web --confirm (the app crashes with new values); write cookie outside; secret rotate apps/web cookie --confirm (the app crashes with new values); roll back to v1 outside',
   'accepts-both: the schedule; destroy v1; secret leaked apps/web --confirm (the bot is killed after the write)',

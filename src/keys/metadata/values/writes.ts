@@ -129,9 +129,18 @@ function restoreRecord(before: Versioned, record: ValueRecord, restores: number)
   if (isInVersion(record, restores)) return bringBack(before, back, restores);
   // The restored version may contain this value, which is therefore uncertain again.
   if (last < restores && restores < (replacedIn ?? version)) return back;
+  if (record.leaked !== undefined && mayHaveOutlasted(before, record, restores)) return back;
   // Asking to revoke "the old value" after a rollback would make people revoke the one that is back in use.
   const revoke = record.leaked === undefined ? 'no' : record.revoke;
   return first > restores ? { ...record, replacedIn: replacedIn ?? version, revoke } : record;
+}
+
+/** Whether the value was in Vault before this version too, and a write in between that isn't on record may have kept it. */
+function mayHaveOutlasted(before: Versioned, { earlier }: ValueRecord, version: number): boolean {
+  const recorded = readVersionRecords(before).filter(({ actor }) => actor !== '?');
+  const countAfter = (last: number): number =>
+    recorded.filter((each) => each.version > last && each.version <= version).length;
+  return earlier.some(({ last }) => last < version && countAfter(last) < version - last);
 }
 
 function bringBack(before: Versioned, record: ValueRecord, restores: number): ValueRecord {

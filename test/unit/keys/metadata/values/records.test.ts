@@ -70,6 +70,18 @@ test.each([
 });
 
 test.each([
+  ['may bring a leak back if its keys aren’t on record', '?', undefined],
+  ['replaces the leaked value otherwise', 'U1', 4],
+])('restoring a version between two with a leaked value %s', (_what, actor, replacedIn) => {
+  const custom = {
+    ...values(`token=1-1+3-3|leaked:${at}`),
+    'chatelaine-versions': `v2=${actor}|abc|${at},v3=U1|abd|${at}`,
+  };
+  const patch = writtenValuesPatch({ custom }, { version: 4, keys: [token], restores: 2 });
+  expect(readValueRecords({ custom: patch }).map((each) => each.replacedIn)).toEqual([replacedIn]);
+});
+
+test.each([
   ['token=1-7|replacedIn:8|revoked:2030-01-01', 'revoked'],
   ['token=1-7|replacedIn:8|expires:2030-01-01', 'expired'],
   ['token=1-7|replacedIn:8|expires:2030-01-02', undefined],

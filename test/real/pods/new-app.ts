@@ -29,7 +29,6 @@ export interface NewApp {
   pods(): Promise<readonly Pod[]>;
   /** Waits for a message in the alerts channel that names the app, and has these words. */
   message(words: string): Promise<Shown>;
-  /** Accepts the offer. The test's Vault is new, so the bot asks whether it should be restored. */
   provide(offer: Shown): Promise<void>;
   /** Waits until that message is neither an offer nor in progress. */
   result(offer: Shown): Promise<Shown>;
@@ -86,10 +85,7 @@ export async function applyNewApp(
     pods: () => listPods(cluster, namespace, name),
     message: (words) =>
       alerts.message(`“${words}” about ${id}`, ({ text }) => text.includes(id) && text.includes(words)),
-    async provide(offer) {
-      await alerts.press(offer, 'Provide the values');
-      await alerts.press(await this.message('a new installation'), 'Only this app is new');
-    },
+    provide: (offer) => alerts.press(offer, 'Provide the values'),
     result: (offer) =>
       alerts.message(
         `a result for ${id}`,

@@ -1,7 +1,6 @@
 /** Measures how long a new app waits for its message, and then for its values. */
 
 import type { Apps } from '../../../real/pods/apps.ts';
-import { alertSeat, openChat } from '../../../real/pods/chat.ts';
 import type { Installation } from '../../../real/pods/install-bot.ts';
 import { applyNewApp } from '../../../real/pods/new-app.ts';
 import { isReady } from '../../../real/pods/pod.ts';
@@ -12,7 +11,6 @@ import { median } from '../statistics.ts';
 const targetMs = 15_000;
 
 export async function measureFirstValues(bot: Installation, { namespace }: Apps): Promise<readonly Row[]> {
-  const alerts = openChat(bot.slack, alertSeat);
   const inNamespace = `v1/namespaces/${namespace}`;
   const failed = watchFirst(bot, `/apis/external-secrets.io/${inNamespace}/externalsecrets`, ({ status }) =>
     status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'False'),
@@ -25,10 +23,8 @@ export async function measureFirstValues(bot: Installation, { namespace }: Apps)
     // With only generated keys, no time is spent on entering values.
     const app = await applyNewApp(bot, namespace, { name, keys: ['JWT_SECRET', 'SESSION_SECRET'] });
     const offer = await app.message('needs 2 values');
-    await alerts.press(offer, 'Provide the values');
-    const question = await app.message('a new installation');
     const pressedAt = Date.now();
-    await alerts.press(question, 'Only this app is new');
+    await app.provide(offer);
     const { state, text } = await app.result(offer);
     if (state !== 'success') throw new Error(`${app.id} didn't get its values:\n${text}`);
     toMessage.push(offer.changedAt - failed.at(name));

@@ -1,6 +1,7 @@
 /** Scenarios for each result of a login check. The test then asks the server itself what is true. */
 
 import { expect } from 'vitest';
+import { buttonsOf } from '../../../scenarios/bot/ask.ts';
 import { type LoginScene, loginScenario } from './scenario.ts';
 import { gitea, minio, oidcProvider, redis } from './servers.ts';
 
@@ -8,6 +9,17 @@ const rotate = ({ app, chat }: LoginScene) =>
   chat.ask(`/secret rotate ${app.id} TOKEN --location vault-only --confirm`);
 const leak = ({ app, chat }: LoginScene) =>
   chat.ask(`/secret leaked ${app.id} --location vault-only --confirm`);
+
+/** `--confirm` doesn't answer a finding, so this confirms the preview that shows it. */
+async function leakAnyway({ app, chat }: LoginScene) {
+  const preview = await chat.ask(`/secret leaked ${app.id} --location vault-only`);
+  const before = new Set(chat.messages().map(({ entry }) => entry.ts));
+  await chat.press(preview, buttonsOf(preview.entry)[0].text.text);
+  return chat.message(
+    'the result',
+    ({ entry, state, text }) => !before.has(entry.ts) && state !== 'working' && text.includes('Asked by'),
+  );
+}
 
 export function loginChecks(): void {
   for (const server of [minio, oidcProvider]) {
@@ -69,7 +81,7 @@ export function loginChecks(): void {
     const rotation = await rotate(scene);
     expect(rotation.text).toMatch(/Undid.*was refused by Gitea.*still accepts the old one/s);
     expect(await scene.truth()).toEqual({ old: true, inVault: true });
-    expect([rotation.state, (await leak(scene)).state]).toEqual(['warning', 'failure']);
+    expect([rotation.state, (await leakAnyway(scene)).state]).toEqual(['warning', 'failure']);
     expect(await scene.truth()).toEqual({ old: true, inVault: false });
     expect(await scene.app.valueInVault(1)).toBeDefined();
   });
@@ -96,7 +108,7 @@ export function loginChecks(): void {
     gitea,
     'a leak without a check is orange, and keeps its version',
     async (scene) => {
-      const { state, text } = await leak(scene);
+      const { state, text } = await leakAnyway(scene);
       expect(text).toMatch(/Gitea may have ignored.*chatelaine init/s);
       expect(state).toBe('warning');
       expect(await scene.truth()).toEqual({ old: true, inVault: false });

@@ -44,7 +44,6 @@ export async function firstValues(loop: Loop): Promise<void> {
   expect(offer.text).not.toMatch(/come from Git/);
   await untilWaitingForSecret(loop, 'notebook');
   await alerts.press(offer, 'Provide the values');
-  await alerts.press(await about('a new installation'), 'It is a new installation');
   const { text: instructions } = await about('Run this command');
   await loop.person.type(lineIn(instructions), 'sk-from-the-vendor\n');
   const { state, text } = await alerts.message(

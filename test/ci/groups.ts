@@ -65,7 +65,7 @@ export const groups: Readonly<Record<string, Group>> = {
   },
   model: {
     changes: [
-      'src/keys/{metadata,records,state}/**',
+      'src/keys/{leaks,metadata,records,state}/**',
       'src/changes/{leaks,login-checks,operations,write}/**',
       'src/{features/{alerts,overview/reminder},workflows/{health,lost-data,rollback,rotation,todo}}/**',
       'test/scenarios/model/**/*.ts',

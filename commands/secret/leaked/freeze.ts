@@ -5,7 +5,7 @@ import { formatObjectName, namespaceOf, type ObjectName } from '../../../src/cor
 import { credentialsPath } from '../../../src/core/ports/vault.ts';
 import type { View } from '../../../src/engine/operation.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
-import type { LeakedPathRecord } from '../../../src/keys/records/leaked-objects.ts';
+import type { LeakedPathRecord } from '../../../src/keys/leaks/leaked-objects.ts';
 import { frozenError } from '../../../src/workflows/freeze/frozen-error.ts';
 import { findBlockingFreeze } from '../../../src/workflows/freeze/state.ts';
 import { touchedInClusters } from '../../../src/workflows/freeze/touched-clusters.ts';

@@ -13,6 +13,20 @@ import { uniqueBy } from '../../../src/core/unique-by.ts';
 import type { RequestContext } from '../../../src/engine/operation.ts';
 import { mountViews } from '../../../src/engine/views.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import {
+  type MountMemory,
+  openLeaksIn,
+  rememberLeaks,
+  updateLeaks,
+} from '../../../src/keys/leaks/leak-memory.ts';
+import {
+  isSameLeakedObject,
+  type LeakedObject,
+  LeakedObjects,
+  type LeakedPathRecord,
+} from '../../../src/keys/leaks/leaked-objects.ts';
+import { leakedPathsOf, type OrphanedPath } from '../../../src/keys/leaks/leaked-paths.ts';
+import { findLeftoverReport } from '../../../src/keys/leaks/path-record.ts';
 import { previewHistory } from '../../../src/keys/metadata/update.ts';
 import {
   latestLeakReport,
@@ -20,20 +34,6 @@ import {
   withdrawnLeakPatch,
 } from '../../../src/keys/metadata/values/leak-reports.ts';
 import { openLeaksPatch } from '../../../src/keys/metadata/values/past-leaks.ts';
-import {
-  type MountMemory,
-  openLeaksIn,
-  rememberLeaks,
-  updateLeaks,
-} from '../../../src/keys/records/leak-memory.ts';
-import {
-  isSameLeakedObject,
-  type LeakedObject,
-  LeakedObjects,
-  type LeakedPathRecord,
-} from '../../../src/keys/records/leaked-objects.ts';
-import { leakedPathsOf, type OrphanedPath } from '../../../src/keys/records/leaked-paths.ts';
-import { findLeftoverReport } from '../../../src/keys/records/path-record.ts';
 import { hasNamesake, nameKeyIn } from '../../../src/keys/selection/sources.ts';
 import { mountsToSearch } from '../../../src/workflows/rotation/batch/mounts.ts';
 import {

@@ -7,7 +7,7 @@ import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { count, listKeys } from '../../../src/core/text.ts';
 import { pathsOf } from '../../../src/engine/permissions/visible-secrets.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
-import { leakedPathsOf } from '../../../src/keys/records/leaked-paths.ts';
+import { leakedPathsOf } from '../../../src/keys/leaks/leaked-paths.ts';
 import { parseTarget } from '../../../src/workflows/proposals/parse-target.ts';
 
 interface RemovedLeaks {

@@ -30,6 +30,8 @@ import {
 } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { type CommandContext, defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { gapLines } from '../../../src/keys/catalog/catalog.ts';
+import { openLeaksIn, rememberLeaks, updateLeaks } from '../../../src/keys/leaks/leak-memory.ts';
+import { hasLostMetadata, leakedPathsOf } from '../../../src/keys/leaks/leaked-paths.ts';
 import { previewHistory } from '../../../src/keys/metadata/update.ts';
 import { openLeaksPatch } from '../../../src/keys/metadata/values/past-leaks.ts';
 import {
@@ -43,8 +45,6 @@ import {
   withdrawnRevocationPatch,
   withOldCredentials,
 } from '../../../src/keys/metadata/values/revoked.ts';
-import { openLeaksIn, rememberLeaks, updateLeaks } from '../../../src/keys/records/leak-memory.ts';
-import { hasLostMetadata, leakedPathsOf } from '../../../src/keys/records/leaked-paths.ts';
 import { findSecretToChange } from '../../../src/keys/selection/choose-path.ts';
 import { issuerEntriesAt } from '../../../src/keys/selection/issuer-entries.ts';
 import { serverOf } from '../../../src/keys/selection/login-checks.ts';

@@ -5,8 +5,8 @@ import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { formatObjectName, type KeyName, namespaceOf } from '../../../src/core/names/names.ts';
 import { listKeys } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
-import type { LeakedPathRecord } from '../../../src/keys/records/leaked-objects.ts';
-import { leakedPathsOf } from '../../../src/keys/records/leaked-paths.ts';
+import type { LeakedPathRecord } from '../../../src/keys/leaks/leaked-objects.ts';
+import { leakedPathsOf } from '../../../src/keys/leaks/leaked-paths.ts';
 import { assertNotFrozen, namesOfOrphan } from '../leaked/freeze.ts';
 import { confirmationAnswer, isNamed, listRemoved, type RevocationRequest } from './orphaned.ts';
 

@@ -4,8 +4,8 @@ import { checkOf, checkOfJournals, type RecordCheck } from '../../engine/doctor.
 import type { Operation } from '../../engine/operation.ts';
 import { valueRequests } from '../../interfaces/web/one-time-links.ts';
 import { unrecordedWrites } from '../../keys/catalog/unrecorded-writes.ts';
-import { leakMemory } from '../../keys/records/leak-memory.ts';
-import { leakedObjects } from '../../keys/records/leaked-objects.ts';
+import { leakMemory } from '../../keys/leaks/leak-memory.ts';
+import { leakedObjects } from '../../keys/leaks/leaked-objects.ts';
 import { rolePolicies } from '../../keys/records/role-policies.ts';
 import { announcedFreezes } from '../../workflows/freeze/announced-freezes.ts';
 import { freezeRecord } from '../../workflows/freeze/state.ts';

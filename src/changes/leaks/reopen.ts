@@ -8,14 +8,6 @@ import type { KeyName } from '../../core/names/names.ts';
 import type { LeakScan, PastLeaks, ReopenedLeaks } from '../../core/ports/past-leaks.ts';
 import type { SecretSync } from '../../core/ports/secret-sync.ts';
 import type { SecretMetadata, Vault } from '../../core/ports/vault.ts';
-import type { Dated } from '../../keys/metadata/dates.ts';
-import { updateHistory } from '../../keys/metadata/update.ts';
-import {
-  findForgottenVersion,
-  isInVault,
-  readPastLeaks,
-  reopenedLeakPatch,
-} from '../../keys/metadata/values/past-leaks.ts';
 import {
   isAmong,
   isExpired,
@@ -25,8 +17,16 @@ import {
   type RememberedPath,
   readLeakMemory,
   saveLeakMemory,
-} from '../../keys/records/leak-memory.ts';
-import { LeakedPaths } from '../../keys/records/leaked-paths.ts';
+} from '../../keys/leaks/leak-memory.ts';
+import { LeakedPaths } from '../../keys/leaks/leaked-paths.ts';
+import type { Dated } from '../../keys/metadata/dates.ts';
+import { updateHistory } from '../../keys/metadata/update.ts';
+import {
+  findForgottenVersion,
+  isInVault,
+  readPastLeaks,
+  reopenedLeakPatch,
+} from '../../keys/metadata/values/past-leaks.ts';
 import { dottedNames, readKeysOfVersions } from '../../keys/selection/versions.ts';
 import { readMetadataIfAny } from '../holders/read-path.ts';
 

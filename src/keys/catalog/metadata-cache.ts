@@ -18,13 +18,13 @@ import {
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import { rejectedError } from '../../engine/records/rejected.ts';
+import { openLeaksIn } from '../leaks/leak-memory.ts';
+import { hasLeakedPassword, isSameLeakedObject, LeakedObjects } from '../leaks/leaked-objects.ts';
+import { LeakedPaths } from '../leaks/leaked-paths.ts';
 import { findErasedRecords } from '../metadata/erased.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import type { RotationPolicy } from '../metadata/rotation-policy.ts';
 import { readVersionRecords } from '../metadata/versions.ts';
-import { openLeaksIn } from '../records/leak-memory.ts';
-import { hasLeakedPassword, isSameLeakedObject, LeakedObjects } from '../records/leaked-objects.ts';
-import { LeakedPaths } from '../records/leaked-paths.ts';
 import { RolePolicies, type RolePolicy, roleRotationPolicy } from '../records/role-policies.ts';
 import type { WorkerPort } from '../selection/issuer-entries.ts';
 import type { Catalog, CatalogRole } from './catalog.ts';

@@ -4,8 +4,8 @@ import type { ApprovedKeys } from '../../changes/operations/set/plan.ts';
 import type { Call } from '../../core/async/call.ts';
 import type { GitHost } from '../../core/ports/git-host.ts';
 import { userProvidedNames } from '../../keys/values/sources.ts';
-import { assertNotPublished, type PublicText } from './leak-check.ts';
 import type { ProposalRecord } from './proposal.ts';
+import { assertNotPublished, type PublicText } from './published-texts.ts';
 import type { ProposalContext } from './services.ts';
 import { isInMount, targetInView } from './views.ts';
 

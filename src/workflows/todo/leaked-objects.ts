@@ -10,7 +10,7 @@ import {
   type LeakedObjectName,
   LeakedObjects,
   type LeakedPathRecord,
-} from '../../keys/records/leaked-objects.ts';
+} from '../../keys/leaks/leaked-objects.ts';
 import type { LocatedFinding } from './item.ts';
 
 type LeakItem = LocatedFinding & { readonly kind: 'leaked' };

@@ -23,9 +23,9 @@ import {
   type RepositorySnapshot,
 } from '../../../repository/manifests.ts';
 import { adaptToFlux } from '../../../workflows/new-values/substituted-values.ts';
-import { assertNothingLeaks } from '../../../workflows/proposals/leak-check.ts';
 import { parseTarget } from '../../../workflows/proposals/parse-target.ts';
 import type { ProposeState } from '../../../workflows/proposals/proposal.ts';
+import { assertNothingLeaks } from '../../../workflows/proposals/published-texts.ts';
 import { isStoredInVault, NewSecretRequest } from '../../../workflows/proposals/request.ts';
 import {
   type ProposalContext,

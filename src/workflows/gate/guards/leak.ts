@@ -2,9 +2,9 @@
 
 import { isRecoverable } from '../../../core/async/interruption.ts';
 import { isNameOf } from '../../../core/names/locate.ts';
-import { LeakedObjects } from '../../../keys/records/leaked-objects.ts';
-import { leakedPathsOf } from '../../../keys/records/leaked-paths.ts';
-import { keysInUse } from '../../../keys/records/path-record.ts';
+import { LeakedObjects } from '../../../keys/leaks/leaked-objects.ts';
+import { leakedPathsOf } from '../../../keys/leaks/leaked-paths.ts';
+import { keysInUse } from '../../../keys/leaks/path-record.ts';
 import type { Guard } from '../guard.ts';
 
 export const leak: Guard = async ({ writes, creations, target }, context) => {

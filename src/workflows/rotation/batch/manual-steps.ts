@@ -18,7 +18,7 @@ import { unsupportedPathLines } from '../../../engine/permissions/unsupported-pa
 import { isIssuedElsewhere, type KeyAnswer } from '../../../keys/answer/answer.ts';
 import type { ProtectionName } from '../../../keys/answer/protections.ts';
 import { describeKeyReason, type KeyReason } from '../../../keys/answer/reason.ts';
-import type { LeakedObjectName } from '../../../keys/records/leaked-objects.ts';
+import type { LeakedObjectName } from '../../../keys/leaks/leaked-objects.ts';
 import { isHashOf } from '../../../keys/selection/hash-names.ts';
 import { findLeaves, hasKey } from '../../../keys/selection/nested.ts';
 import { takesWhole } from '../../../keys/selection/removed.ts';

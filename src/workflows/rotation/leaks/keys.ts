@@ -24,7 +24,7 @@ import { findLeaves } from '../../../keys/selection/nested.ts';
 import { type MountSelection, selectInMount } from '../batch/mount-selection.ts';
 import { mountsToSearch } from '../batch/mounts.ts';
 import { emptyScopeError, findWiderReadings, selectSecrets, type WiderReading } from '../batch/selection.ts';
-import { findFormerKeys } from './absent-keys.ts';
+import { findFormerKeys } from './former-keys.ts';
 import { findUnmanagedValues } from './scope.ts';
 
 export interface LeakScope {

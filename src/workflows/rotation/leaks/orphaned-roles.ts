@@ -7,7 +7,7 @@ import { otherVaultName } from '../../../core/ports/fleet.ts';
 import type { StaticRole } from '../../../core/ports/vault.ts';
 import type { Fleet } from '../../../engine/operation.ts';
 import { mountViews } from '../../../engine/views.ts';
-import { hasLeakedPassword, type LeakedObject } from '../../../keys/records/leaked-objects.ts';
+import { hasLeakedPassword, type LeakedObject } from '../../../keys/leaks/leaked-objects.ts';
 
 /** Deleting a role leaves its user in the database, so only a rotation in Vault or `mark-revoked` closes the leak. */
 export async function findOrphanedRoles(

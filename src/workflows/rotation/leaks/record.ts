@@ -15,25 +15,25 @@ import { uniqueBy } from '../../../core/unique-by.ts';
 import type { Context } from '../../../engine/operation.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
 import { mountViews } from '../../../engine/views.ts';
-import { type Dated, isRotatedSince } from '../../../keys/metadata/dates.ts';
-import { secretKeysAmong } from '../../../keys/metadata/locations.ts';
-import { leakReportPatch } from '../../../keys/metadata/values/leak-reports.ts';
-import { readValueRecords } from '../../../keys/metadata/values/records.ts';
-import { unlistedLeakPatch } from '../../../keys/metadata/values/unlisted-leak.ts';
 import {
   type MountMemory,
   openLeaksIn,
   type PathUpdate,
   rememberLeaks,
   updateLeaks,
-} from '../../../keys/records/leak-memory.ts';
+} from '../../../keys/leaks/leak-memory.ts';
 import {
   hasLeakedPassword,
   isSameLeakedObject,
   type LeakedObjectName,
   LeakedObjects,
-} from '../../../keys/records/leaked-objects.ts';
-import { leakedPathsOf } from '../../../keys/records/leaked-paths.ts';
+} from '../../../keys/leaks/leaked-objects.ts';
+import { leakedPathsOf } from '../../../keys/leaks/leaked-paths.ts';
+import { type Dated, isRotatedSince } from '../../../keys/metadata/dates.ts';
+import { secretKeysAmong } from '../../../keys/metadata/locations.ts';
+import { leakReportPatch } from '../../../keys/metadata/values/leak-reports.ts';
+import { readValueRecords } from '../../../keys/metadata/values/records.ts';
+import { unlistedLeakPatch } from '../../../keys/metadata/values/unlisted-leak.ts';
 import { existingKeys } from '../../../keys/selection/existing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { isReported } from '../../../keys/state/leaks-in-use.ts';
@@ -45,7 +45,7 @@ import {
   type LeakedPath,
   type LeakedRole,
 } from '../batch/state.ts';
-import { absentKeysOfReaders, findFormerKeys } from './absent-keys.ts';
+import { absentKeysOfReaders, findFormerKeys } from './former-keys.ts';
 
 type Outcome = Pick<BatchState, 'unlisted' | 'isRecorded' | 'others'>;
 

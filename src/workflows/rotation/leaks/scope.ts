@@ -25,7 +25,7 @@ import { type Reason, withSentence } from '../../../core/reasons/reason.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { type FreezeScope, scopeParts } from '../../../engine/permissions/freeze-scope.ts';
 import { mountViews } from '../../../engine/views.ts';
-import type { LeakedObject, LeakedObjectName } from '../../../keys/records/leaked-objects.ts';
+import type { LeakedObject, LeakedObjectName } from '../../../keys/leaks/leaked-objects.ts';
 import { suppliesAllValues } from '../batch/mounts.ts';
 import { isInScopeCluster, patternOf, userOfScope } from '../batch/selection.ts';
 import type { PlannedManualStep } from '../batch/state.ts';

@@ -17,7 +17,7 @@ import { lastReaders } from '../../../../src/features/unread-paths/last-readers.
 import { fieldsOf } from '../../../../src/interfaces/dispatcher/arguments/fields.ts';
 import { parseCommand } from '../../../../src/interfaces/dispatcher/arguments/parse.ts';
 import { unrecordedWrites } from '../../../../src/keys/catalog/unrecorded-writes.ts';
-import { leakMemory } from '../../../../src/keys/records/leak-memory.ts';
+import { leakMemory } from '../../../../src/keys/leaks/leak-memory.ts';
 import { readConfiguration } from '../../../../src/setup/config/load.ts';
 import { restartRecord } from '../../../../src/workflows/health/restarts.ts';
 import { dataConfirmation } from '../../../../src/workflows/lost-data/open-losses.ts';

@@ -3,8 +3,8 @@ import { BranchName } from '../../../../../src/core/names/git.ts';
 import { CommitId, KeyName } from '../../../../../src/core/names/names.ts';
 import { encodingsOf } from '../../../../../src/core/secret-value.ts';
 import { createRecipe, generate } from '../../../../../src/keys/values/generate.ts';
-import { assertNothingLeaks } from '../../../../../src/workflows/proposals/leak-check.ts';
 import { ProposeState } from '../../../../../src/workflows/proposals/proposal.ts';
+import { assertNothingLeaks } from '../../../../../src/workflows/proposals/published-texts.ts';
 import { seededRandom } from '../../../../support/seeded-random.ts';
 
 /*

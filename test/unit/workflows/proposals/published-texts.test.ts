@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { KeyName } from '../../../../src/core/names/names.ts';
 import { SecretValue } from '../../../../src/core/secret-value.ts';
 import { alphabets, createRecipe, generate, valueKinds } from '../../../../src/keys/values/generate.ts';
-import { findLeaks } from '../../../../src/workflows/proposals/leak-check.ts';
+import { findLeaks } from '../../../../src/workflows/proposals/published-texts.ts';
 import { cpuMillisecondsOf } from '../../../support/cpu-time.ts';
 
 const key = 'api-key' as KeyName;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { dayMs } from '../../../../src/core/time.ts';
-import { readLeakMemory, saveLeakMemory } from '../../../../src/keys/records/leak-memory.ts';
+import { readLeakMemory, saveLeakMemory } from '../../../../src/keys/leaks/leak-memory.ts';
 import { FakeLeases } from '../../../support/fake-leases.ts';
 import { recordsIn } from '../../../support/records.ts';
 

@@ -19,7 +19,7 @@ export async function incidentActivity({
   const open = incidentRecords.flatMap(({ record: { name } }, index) =>
     (current[index]?.readable ?? []).flatMap(({ record, lease }) => {
       const instance = lease.name.slice(name.length + 1) || undefined;
-      return [...record.incidents, ...(record.faultIncidents ?? [])].map(({ number, since, endedAt }) => ({
+      return record.incidents.map(({ number, since, endedAt }) => ({
         kind: name,
         instance,
         number,

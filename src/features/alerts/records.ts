@@ -11,11 +11,9 @@ import { linkRecord } from './link/incidents.ts';
 import { referenceRecord } from './reference/incidents.ts';
 import { snapshotRecord } from './snapshot/incidents.ts';
 
-type StoredIncidents = Incidents & { readonly faultIncidents?: Incidents['incidents'] };
-
 /** `subject` completes "an incident about …". */
 export const incidentRecords: readonly {
-  readonly record: RecordKind<StoredIncidents>;
+  readonly record: RecordKind<Incidents>;
   readonly subject: string;
 }[] = [
   { record: sealRecord, subject: 'Vault or one of its nodes' },

@@ -13,7 +13,7 @@ import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import { Announcements } from './announced-freezes.ts';
 import { frozenCard, thawedCard, unreadableCard } from './cards.ts';
-import { Freeze, type FreezeStatus, recentThaws } from './state.ts';
+import { Freeze, type FreezeStatus } from './state.ts';
 import { Freezes } from './store.ts';
 
 export interface AnnounceOptions {
@@ -93,7 +93,7 @@ function keyOf({ scope, since }: Freeze): string {
 
 function endedCard(frozen: FreezeStatus, key: string): Card {
   const thawed =
-    frozen.unreadable === true ? undefined : recentThaws(frozen).find(({ freeze }) => keyOf(freeze) === key);
+    frozen.unreadable === true ? undefined : frozen.thawed.find(({ freeze }) => keyOf(freeze) === key);
   return thawedCard(thawed);
 }
 

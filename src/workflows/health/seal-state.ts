@@ -102,8 +102,6 @@ export const SealState = z.strictObject({
   fault: z
     .strictObject({ cause: z.enum(vaultFaultCauses), why: shortText, since: timestamp, ...tlsMismatch })
     .optional(),
-  /** Open incidents about a `fault`, as they are stored: see stored-faults.ts. */
-  faultIncidents: z.array(SealIncident).max(20).optional(),
 });
 
 export type SealState = z.infer<typeof SealState>;

@@ -12,7 +12,7 @@ import type { Replica, Vault, VaultFault } from '../../core/ports/vault.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
-import { readConfirmation, timeOfConfirmation } from './open-losses.ts';
+import { readConfirmation } from './open-losses.ts';
 import {
   type DataObservation,
   type DataState,
@@ -123,7 +123,7 @@ export class DataObserver {
       [this.#secrets, this.#wasEmpty] = [[], false];
       const confirmation = await readConfirmation(records, { instance, incident }, call);
       if (confirmation === undefined) return undefined;
-      return { code: 'confirmed', by: confirmation.by, at: timeOfConfirmation(incident, confirmation) };
+      return { code: 'confirmed', by: confirmation.by, at: confirmation.at };
     }
     const nodes = this.#nodes;
     return nodes && (nodes.hasActive || this.#isRequested) ? this.#judge(state, nodes.ids, call) : undefined;

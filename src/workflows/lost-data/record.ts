@@ -80,7 +80,7 @@ const empty: DataState = { last: 0, incidents: [], versions: [] };
  * only the facts that can cause a hold, and no message, thread entry or confirmation.
  */
 function salvage(rejected: RejectedRecord): DataState {
-  const state = withLossEnded(safeParseStored(DataState, rejected.readContent()).data ?? empty);
+  const state = safeParseStored(DataState, rejected.readContent()).data ?? empty;
   const open = findOpenLoss(state);
   const incidents = open ? [{ ...newIncident(1, 0), since: open.since, loss: open.loss }] : [];
   const lastLoss = open && state.lastLoss ? { lastLoss: { ...state.lastLoss, synced: [] } } : {};
@@ -90,14 +90,7 @@ function salvage(rejected: RejectedRecord): DataState {
 export const dataRecord = { name: 'incident-data', schema: DataState, empty, salvage };
 
 export function stateOfRecord(stored: ReadRecord<DataState>): DataState {
-  return stored.rejected ? salvage(stored.rejected) : withLossEnded(stored.record);
-}
-
-/** Release 0.5.0 ends an incident without setting `confirmedAt`. */
-export function withLossEnded(state: DataState): DataState {
-  const { lastLoss, incidents } = state;
-  if (lastLoss === undefined || lastLoss.confirmedAt !== undefined || findOpenLoss(state)) return state;
-  return { ...state, lastLoss: { ...lastLoss, confirmedAt: incidents.at(-1)?.endedAt ?? lastLoss.intactAt } };
+  return stored.rejected ? salvage(stored.rejected) : stored.record;
 }
 
 /** Lists as many of the Secrets as fit, and counts the rest. */
@@ -141,8 +134,7 @@ export function findOpenLoss({ incidents }: DataState): DataIncident | undefined
 
 export const resumedTitle = 'Resumed syncs and scheduled rotations';
 
-export function updateData(stored: DataState, seen: DataObservation, now: number): DataState {
-  const state = withLossEnded(stored);
+export function updateData(state: DataState, seen: DataObservation, now: number): DataState {
   const open = findOpenLoss(state);
   if (seen.code === 'intact')
     return open === undefined ? { ...state, clusterId: seen.clusterId, versions: seen.versions } : state;

@@ -4,8 +4,8 @@ import { formatObjectName } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import { isoTime } from '../health/incident.ts';
-import { timeOfConfirmation, type VaultLosses } from './open-losses.ts';
-import { findOpenLoss, type LastLoss } from './record.ts';
+import type { VaultLosses } from './open-losses.ts';
+import type { LastLoss } from './record.ts';
 
 /** External Secrets reports whole seconds. */
 const roundingMs = 1_000;
@@ -40,10 +40,8 @@ export function syncTimesIn(
   return new Map(
     vaults.flatMap(({ instance, state, confirmation }) => {
       const { lastLoss, earlierLosses } = state;
-      const incident = findOpenLoss(state);
-      const before = incident && timeOfConfirmation(incident, confirmation);
       const syncedAt = (secret: SyncedSecret): string | undefined =>
-        (lastLoss && syncedAfterLossAt(lastLoss, secret, before)) ??
+        (lastLoss && syncedAfterLossAt(lastLoss, secret, confirmation?.at)) ??
         (earlierLosses && syncedAfterLossAt(earlierLosses, secret));
       return (lastLoss ?? earlierLosses) ? [[instance, syncedAt] as const] : [];
     }),

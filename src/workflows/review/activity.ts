@@ -13,7 +13,7 @@ import {
 import { describeAction, describeChangeOutcome } from '../../keys/metadata/change-cards.ts';
 import { readChanges } from '../../keys/metadata/changes.ts';
 import { evidenceOfChange } from '../../keys/state/read-replacements.ts';
-import { type FreezeStatus, recentThaws } from '../freeze/state.ts';
+import type { FreezeStatus } from '../freeze/state.ts';
 import { type FreezeViewer, maySeeFreeze } from '../freeze/visible-freezes.ts';
 import { changeWords, type ProposalRecord, proposalSubject } from '../proposals/proposal.ts';
 
@@ -58,7 +58,7 @@ export function listActivity(
   viewer: FreezeViewer,
 ): readonly ActivityEntry[] {
   const maySee = maySeeFreeze(viewer);
-  const [freezes, thawed] = frozen.unreadable === true ? [[], []] : [frozen.freezes, recentThaws(frozen)];
+  const [freezes, thawed] = frozen.unreadable === true ? [[], []] : [frozen.freezes, frozen.thawed];
   const all: readonly ActivityEntry[] = [
     ...versions.map((each) => ({
       at: each.at,

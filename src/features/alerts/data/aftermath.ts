@@ -73,7 +73,7 @@ export class Aftermath {
     return seen;
   }
 
-  /** Release 0.5.0 opens an incident without one. */
+  /** Starts one if the record has none for the open incident. */
   #currentLoss(state: DataState): LastLoss {
     const { lastLoss } = state;
     return lastLoss === undefined || lastLoss.confirmedAt !== undefined ? this.#newLoss(state) : lastLoss;

@@ -1,6 +1,6 @@
 /**
  * The state machine for incidents about one link on a value's way to its Secret: a part of External Secrets, a store, or
- * Vault's certificate. They have their own record, which earlier releases ignore.
+ * Vault's certificate.
  */
 
 import { z } from 'zod';

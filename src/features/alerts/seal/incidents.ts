@@ -34,7 +34,6 @@ import { maxShortMs } from '../restart/observe.ts';
 import { newResync } from '../resync/progress.ts';
 import type { ServiceEvidence } from './evidence.ts';
 import { isRoutine, mayAwaitUnsealer } from './routine.ts';
-import { restoreFaultIncident } from './stored-faults.ts';
 
 /** The result of one poll, with the nodes from `debounceReplicas`. */
 export interface Observation {
@@ -72,8 +71,7 @@ interface Transition {
  * Returns the state after a poll. An incident opens when something is wrong, and ends when all nodes have been
  * healthy for a while. A problem that returns before then belongs to the same incident.
  */
-export function updateSeals(stored: SealState, observation: Observation, rules: SealRules): SealState {
-  const before = restoreFaultIncident(stored);
+export function updateSeals(before: SealState, observation: Observation, rules: SealRules): SealState {
   const observed = observeVault(before, observation);
   if (observed.replicas.length === 0) return before;
   const looping = observed.replicas.filter(
@@ -167,7 +165,6 @@ function downtimeOf(
   at: string,
 ): Pick<ObservedReplica, 'downSince'> {
   if (isWorking(replica)) return {};
-  // Earlier releases only stored `downSince` for a node with auto-unseal.
   const known = before === undefined || isWorking(before) ? undefined : (before.downSince ?? before.since);
   return { downSince: earliest(known, at) };
 }

@@ -3,7 +3,7 @@ import { systemClock } from '../../../../src/core/clock.ts';
 import { ChatelaineError } from '../../../../src/core/errors.ts';
 import { FreezeScope, parseScope } from '../../../../src/engine/permissions/freeze-scope.ts';
 import { createFreezeChecks } from '../../../../src/workflows/freeze/check.ts';
-import { findBlockingFreeze, recentThaws } from '../../../../src/workflows/freeze/state.ts';
+import { findBlockingFreeze } from '../../../../src/workflows/freeze/state.ts';
 import { Freezes } from '../../../../src/workflows/freeze/store.ts';
 import { touchedInClusters } from '../../../../src/workflows/freeze/touched-clusters.ts';
 import { FakeLeases } from '../../../support/fake-leases.ts';
@@ -129,8 +129,7 @@ test('the record has format 2 only while a cluster is frozen', async () => {
   expect(await stored()).toMatch(/^v2:/);
   await freezes.thaw(freeze.scope, admin, call, false);
   const state = JSON.parse(await stored());
-  expect(state.thawed).toEqual([]);
-  expect(recentThaws(state)).toMatchObject([{ freeze: { scope: 'production:**' } }]);
+  expect(state.thawed).toMatchObject([{ freeze: { scope: 'production:**' } }]);
 });
 
 test('the gate checks the clusters of its view, and waits for one that is still loading', async () => {

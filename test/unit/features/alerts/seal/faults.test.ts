@@ -2,15 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Replica } from '../../../../../src/core/ports/vault.ts';
 import type { ServiceEvidence } from '../../../../../src/features/alerts/seal/evidence.ts';
 import { updateSeals } from '../../../../../src/features/alerts/seal/incidents.ts';
-import {
-  hideFaultIncident,
-  restoreFaultIncident,
-} from '../../../../../src/features/alerts/seal/stored-faults.ts';
-import {
-  findOpenIncident,
-  initialSealState,
-  SealState,
-} from '../../../../../src/workflows/health/seal-state.ts';
+import { findOpenIncident, initialSealState } from '../../../../../src/workflows/health/seal-state.ts';
 
 const start = Date.parse('2026-11-24T02:14:00.000Z');
 const failing = {
@@ -143,32 +135,5 @@ describe('with auto-unseal', () => {
     ],
   ])('%s opens one', (_, polls) => {
     expect(after(polls, key).incidents).toHaveLength(1);
-  });
-});
-
-describe('the stored form of an incident about a fault', () => {
-  const state = after([[0, 'ASS', failing]]);
-  const stored = SealState.parse(hideFaultIncident(state));
-
-  test('shows an earlier release no incident that it could close', () => {
-    expect(stored.incidents).toEqual([]);
-    expect(restoreFaultIncident(stored)).toEqual(state);
-  });
-
-  test('is continued after an incident that an earlier release opened', () => {
-    const { faultIncidents, fault, ...known } = stored;
-    const theirs = { ...after([[10, 'ASE']], undefined, known), faultIncidents, fault };
-    expect(findOpenIncident(restoreFaultIncident(theirs))?.number).toBe(2);
-    const later = after(
-      [
-        [20, 'ASS'],
-        [2_000, 'ASS'],
-        [2_001, 'ASS'],
-      ],
-      undefined,
-      theirs,
-    );
-    expect(findOpenIncident(later)).toMatchObject({ number: 1, calmSince: expect.any(String) });
-    expect(later.faultIncidents).toBeUndefined();
   });
 });

@@ -1,4 +1,4 @@
-/** Tells the user that a flag had no effect. Refusing such a flag would break commands that a release accepted. */
+/** Tells the user that a flag had no effect. It isn't refused, because it works in other situations. */
 
 import { type AddNote, describeRequestNote, type NoteCode } from './request-notes.ts';
 

@@ -48,7 +48,6 @@ export const inspectOutput = {
   'read a command, a note or a button that is stored as text, also by earlier releases': {
     'src/core/cards/shell-command.ts': 2,
     'src/features/migrate/convert-proposal.ts': 1,
-    'src/interfaces/dispatcher/arguments/old-spellings.ts': 1,
     'src/interfaces/slack/answer/button.ts': 4,
     'src/repository/notes.ts': 2,
   },

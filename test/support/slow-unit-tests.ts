@@ -103,7 +103,6 @@ export const slowUnitTests = [
   'interfaces/terminal/completion',
   'interfaces/terminal/mcp/lazy-loading',
   'interfaces/terminal/mcp/mcp',
-  'interfaces/terminal/moved-pages',
   'interfaces/terminal/result',
   'interfaces/terminal/run-doctor',
   'keys/answer/agreement',

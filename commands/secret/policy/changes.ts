@@ -208,7 +208,7 @@ export async function planInterval(
   // instead of covering the whole path, where it would also apply to keys that someone else adds later.
   const candidates = keys.length === 0 ? findLeaves(tree).names : keys;
   const found = await findReplaceable({ ...context, addNote: () => {} }, secret, candidates);
-  const names = keysToSchedule(found, keys.length > 0);
+  const names = keysToSchedule(found);
   if (names.length === 0 || keys.length > 0)
     assertNoRefusal(
       [...found.protections].map(([key, refusal]) => (names.includes(key) ? undefined : refusal)),
@@ -218,17 +218,9 @@ export async function planInterval(
   return (newest) => rotationPolicyPatch(newest, names, parseDays(every), { autoBy: actor.id });
 }
 
-/** Includes keys that the schedule will skip, with a warning, because earlier releases accepted them. */
-function keysToSchedule(
-  { replaceable, onlyByName, dataKeys }: Replaceable,
-  areNamed: boolean,
-): readonly KeyName[] {
-  const accepted = [...replaceable, ...onlyByName];
-  // A new row in the table mustn't make the command fail for the other keys that it names.
-  if (areNamed && accepted.length > 0) return [...new Set([...accepted, ...dataKeys])];
-  // The schedule only skips such a key while it recognises the app, so don't add one that nobody meant.
-  const others = accepted.filter((key) => !dataKeys.includes(key));
-  return others.length > 0 ? others : accepted;
+/** Leaves out keys that protect data, because the schedule only skips such a key while it recognises the app. */
+function keysToSchedule({ replaceable, onlyByName, dataKeys }: Replaceable): readonly KeyName[] {
+  return [...replaceable, ...onlyByName].filter((key) => !dataKeys.includes(key));
 }
 
 /** An expiry date belongs to a value, so its key must exist. Throws no-such-property, limit-reached. */

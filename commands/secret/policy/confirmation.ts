@@ -41,7 +41,7 @@ export interface Confirmation {
 function planEncryptionQuestion(context: Context, { path, metadata, keys, location, confirm }: Request) {
   const stored = readLocations(metadata, keys);
   const marked = keys.filter((key) => stored.get(key) === 'encryption-key');
-  // Scripts may declare any other key without a confirmation, so a rotation warns of it instead.
+  // Any other key that may protect data needs no confirmation here, because its rotation asks.
   const suspected = [...recogniseKeys(context, path, keys)].flatMap(([key, each]) =>
     each.hasRefusedName || (confirm === true && mayProtectData(each)) ? key : [],
   );

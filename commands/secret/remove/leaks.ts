@@ -13,7 +13,7 @@ import { parseTarget } from '../../../src/workflows/proposals/parse-target.ts';
 interface RemovedLeaks {
   /** Only for the card, because a pull request may be public. */
   readonly notes: readonly string[];
-  /** A report usually has its record already, unless an earlier release made it. */
+  /** Saves a record for each report that is only in Vault's metadata. */
   keepListed(): Promise<void>;
 }
 

@@ -39,7 +39,7 @@ export function clearedCard(rejected: RejectedRecord): Card {
     ],
     details: [
       `The unsigned record is kept in the annotations of the Lease ${rejected.lease.name}.`,
-      'An older Chatelaine release may have written the record. If not, find out who wrote it, because only the bot should write Leases in its namespace.',
+      'Unless the record is from before the bot had signing keys, find out who wrote it, because only the bot should write Leases in its namespace.',
     ],
   };
 }

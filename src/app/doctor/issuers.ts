@@ -102,7 +102,7 @@ async function checkMetadataCas(
     findings.note(
       'an issuer’s Vault policy needs `read` on the metadata of its paths, which the bot can’t check',
       `metadata_cas_required may apply to ${listSome(paths)}`,
-      'If Chatelaine 0.9.0 or earlier wrote that policy, run `chatelaine init vault` or add-issuer.sh again.',
+      'If the policy lacks it, run `chatelaine init vault` or add-issuer.sh again.',
     ),
   ];
 }

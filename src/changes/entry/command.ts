@@ -1,7 +1,7 @@
 /** Builds the commands with which a person writes a value. */
 
 import type { Call } from '../../core/async/call.ts';
-import { requiredCli, type ShellCommand, shell } from '../../core/cards/shell-command.ts';
+import { type ShellCommand, shell } from '../../core/cards/shell-command.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names/names.ts';
 import { assertPermitted, type Permit } from '../../core/permit.ts';
@@ -76,7 +76,7 @@ export function storedWriteWords(command = ''): readonly string[] | undefined {
 /** Says what a stored command requires. */
 export function commandHelp(command: string): string {
   return storedWriteWords(command) !== undefined
-    ? `It needs ${requiredCli}, works once, and never shows a value.`
+    ? `It needs the Chatelaine CLI, works once, and never shows a value.`
     : `Paste it into Bash or Zsh.${command.includes('jq ') ? ' It requires jq.' : ''}`;
 }
 

@@ -106,9 +106,6 @@ export function withClusterFlags(command: ShellCommand, flags: (flag: string) =>
   return withWords(command, words, command.copiesFrom === 'secrets' ? flags('--context') : '');
 }
 
-/** Earlier releases have no `chatelaine write`. */
-export const requiredCli = 'the Chatelaine CLI 0.8.0 or later';
-
 /** `chatelaine write` counts too, because it takes its address and login from the Vault CLI's settings. */
 export function usesVaultCli(command: ShellCommand): boolean {
   return hasKeyword(command, 'bao', 'chatelaine write');

@@ -1,4 +1,4 @@
-/** Converts a card to and from its form in journals and in JSON output, which keeps the fields of earlier releases. */
+/** Converts a card to and from its form in journals and in JSON output. */
 
 import { commandFromLine } from './bot-command.ts';
 import type { Action, Card, Step, StepState } from './card.ts';

@@ -96,8 +96,8 @@ export type IssuerAction =
   /** Creates a credential, tests it, and writes it as version `current + 1`. Never deletes another credential. */
   | { readonly action: 'issue' }
   /**
-   * Sets the stored value as the login's password, and logs in with it. Never writes to Vault. If the request names the
-   * replaced `version`, a success can end with `other-accounts`, which earlier releases would take for a failure.
+   * Sets the stored value as the login's password, and logs in with it. Never writes to Vault. `version` is the replaced
+   * version. A success can end with `other-accounts` or `expiry-kept`.
    */
   | { readonly action: 'apply'; readonly version?: number }
   /**

@@ -10,7 +10,7 @@ export interface PastLeaks {
    * repeat. Throws only if the call is interrupted.
    */
   reopen(scan: LeakScan, call: Call): Promise<ReopenedLeaks>;
-  /** Remembers the reports that no command has saved, such as a login check's or an earlier release's. */
+  /** Remembers the reports that no command has saved, such as a login check's. */
   maintain(call: Call): Promise<void>;
 }
 

@@ -17,7 +17,7 @@ const Progress = z.object({
 const Outline = z.object({
   path: z.unknown().optional(),
   progress: Progress.optional().catch(undefined),
-  /** The name of `progress` in releases without signatures. */
+  /** An unsigned record has this name for `progress`. */
   story: Progress.optional().catch(undefined),
 });
 

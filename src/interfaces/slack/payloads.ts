@@ -66,8 +66,6 @@ export const BlockActions = z.object({
       z.object({
         action_id: z.string(),
         value: z.string().max(2_000).optional(),
-        text: z.object({ text: z.string() }).optional(),
-        style: z.string().optional(),
       }),
     )
     .min(1),

@@ -37,7 +37,7 @@ export function searchText(pages: readonly Page[], typed: string): string | unde
   return found.length === 0 ? undefined : `No heading matches, but these sections do:\n${listOf(found)}`;
 }
 
-export function hasWords(text: string, typed: string): boolean {
+function hasWords(text: string, typed: string): boolean {
   const stems = stemsIn(text);
   return typed
     .trim()

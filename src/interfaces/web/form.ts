@@ -76,7 +76,7 @@ interface EnteredDates {
   readonly problems: ReadonlyMap<KeyName, string>;
 }
 
-/** A form from an older bot pod has no date fields, so its keys are missing from the result. */
+/** A key without a date field is missing from the result. An empty field means that the value never expires. */
 export function readExpiries(data: FormData, fields: readonly KeyName[], now: number): EnteredDates {
   const expiries = new Map<KeyName, string | undefined>();
   const problems = new Map<KeyName, string>();

@@ -14,7 +14,7 @@ interface DataKeys {
   readonly suspected: readonly KeyName[];
 }
 
-/** `external` only clears a replaceable private key, because it is also how people protected encryption keys in early releases. */
+/** `external` only clears a replaceable private key, because a stored `external` may also stand for an encryption key. */
 export function findDataKeys(
   ports: UsagePorts,
   { path, metadata }: { readonly path: VaultPath; readonly metadata: StoredEntries },

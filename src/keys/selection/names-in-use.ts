@@ -53,9 +53,8 @@ export function findNamesInUse(
     inPods.flatMap((each) => (names.includes(each.key) ? each.name : []));
   const otherKeys = [...new Set(reads.flatMap(({ property }) => property ?? []))];
   const isForArgo = readers.some(({ targetSecret }) => targetSecret === 'argocd-secret');
-  // A working ExternalSecret is left out, because its other names could refuse a rotation that a release ran.
   const prefixes = readers
-    .flatMap((reader) => (reader.ready.status === 'True' ? [] : reader.reads))
+    .flatMap((reader) => reader.reads)
     .flatMap((read) => (read.path === path && read.prefix) || []);
   const readsOf = Map.groupBy(reads, ({ property }) => property);
   return keys.map((key) => {

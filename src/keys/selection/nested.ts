@@ -94,10 +94,7 @@ function lookUp(tree: KeyTree, name: string): KeyTree | null | undefined {
 /** A key that an operation writes, as its journal stores it. */
 export const KeyChoice = z.strictObject({
   name: KeyName,
-  /**
-   * Absent for a top-level key. Older releases reject a journal that has this field, which is intended: they would
-   * write a top-level key named `smtp.password` instead of the nested one.
-   */
+  /** Absent for a top-level key, whose name may have a dot too. */
   isNested: z.literal(true).optional(),
 });
 

@@ -11,7 +11,7 @@ export type KeysByPath = ReadonlyMap<VaultPath, KeyTree>;
 
 /**
  * Returns one path if it is certain which supplies the key, and otherwise every path that may. If the user `hasChosen`
- * one, an unclear template counts as a doubt too, because scripts rely on either path being accepted.
+ * one, an unclear template counts as a doubt too, because they may know which path it uses.
  */
 export function sourcesOf(
   reader: SyncedSecret,

@@ -36,7 +36,7 @@ type GeneratedLocation = (typeof generatedLocations)[number];
 const locationField = {
   /** Absent if it is unknown. */
   location: z.enum(generatedLocations).optional(),
-  /** Set if the request gave the location. Earlier releases also stored `vault-only` as a guess. */
+  /** Set if the request gave the location. Without it, a stored `vault-only` may be a guess. */
   isLocationGiven: z.literal(true).optional(),
 };
 

@@ -33,7 +33,7 @@ async function readConfig({ mount, send }: Kv, call: Call): Promise<MountConfig 
     return parseResponse(info, Config, await send(info, { method: 'GET', path: apiPath(path) }, call)).data;
   } catch (error) {
     call.signal.throwIfAborted();
-    // The policy of an earlier release doesn't allow this request.
+    // The bot's policy may not allow this request.
     if (isKnownError(error)) return undefined;
     throw error;
   }

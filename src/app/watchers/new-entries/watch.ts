@@ -24,7 +24,7 @@ export interface NewEntryOptions extends Omit<DailyTestOptions, 'alert'> {
   readonly isReady: () => boolean;
 }
 
-/** The IDs of the entries that have been reported. It shares the greeting's kind of record, which earlier releases can read. */
+/** The IDs of the entries that have been reported. Like the greeted users, they are stored as a list of strings. */
 const reportedEntries = { ...welcomedUsers, instance: 'entries' };
 
 const hourMs = 60 * 60_000;

@@ -1,6 +1,6 @@
 /**
- * Reads `--cluster staging` as another spelling of the prefix `staging:`. The flag is never stored, because a bot pod
- * of an earlier release would drop it, and run the command in every cluster.
+ * Reads `--cluster staging` as another spelling of the prefix `staging:`. The flag is never stored, so a request names
+ * its cluster in only one way.
  */
 
 import { type LocatedName, locateName, qualifiedName } from '../../../core/names/locate.ts';

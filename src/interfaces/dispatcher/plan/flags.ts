@@ -30,8 +30,9 @@ export function isDryRun(rawArgs: RawArguments): boolean {
 }
 
 /**
- * Returns the command's name for a form or a stored request. Threat: a bot pod of an earlier release drops arguments
- * that it doesn't know, and would make the change unconditionally. It does refuse a command name that it doesn't know.
+ * Returns the command's name for a form or a stored request. A form has no field for these flags, so the name
+ * carries its dry run. Threat: a bot pod drops an argument that it doesn't know, and would make the change
+ * unconditionally. It does refuse a command name that it doesn't know.
  */
 export function storedCommandName(name: string, rawArgs: RawArguments): string {
   if (isDryRun(rawArgs)) return `${name} --dry-run`;
@@ -48,8 +49,7 @@ export function readCommandName(stored: string): { readonly name: string; readon
 const openEnded = ['secret rotate', 'secret leaked', 'secret remove', 'secret new'];
 
 /**
- * Makes a button that confirms no particular plan show the current one first. Earlier releases posted such buttons,
- * and the Continue button of a batch is one too.
+ * Makes a button that confirms no particular plan show the current one first, such as the Continue button of a batch.
  */
 export function asButtonRequest<
   Request extends { readonly command: { readonly name: string }; readonly rawArgs: RawArguments },

@@ -172,10 +172,7 @@ function introduction(
 /** Prefix of the block ids and action ids of fields. */
 export const fieldPrefix = 'field:';
 
-/**
- * The block ID and action ID of the "More options" button. A bot pod of an earlier release takes it for a changed
- * field, and shows the form with all its fields.
- */
+/** The block ID and action ID of the "More options" button. Like a changed field, it updates the form. */
 export const moreOptionsId = `${fieldPrefix}more-options`;
 
 function moreOptionsBlocks(collapsed: readonly FormField[]): readonly KnownBlock[] {

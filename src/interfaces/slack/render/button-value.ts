@@ -23,7 +23,7 @@ export function unpackText(value: string): string | undefined {
   }
 }
 
-/** An earlier release takes this for an unknown command. */
+/** No command line starts with this word. */
 const packed = 'packed ';
 
 export function packCommand(line: string): string | undefined {

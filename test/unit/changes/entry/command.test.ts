@@ -18,7 +18,7 @@ test('the line of `set` leaves a receipt for the operation that waits', async ()
   const asked = harness.ask('secret set media/jellyfin api-key');
   await expect.poll(() => harness.messages[0]?.at(-1)?.state).toBe('working');
   const text = shownText(harness.messages[0].at(-1));
-  expect(text).toContain('CLI 0.8.0 or later');
+  expect(text).toContain('the Chatelaine CLI');
   expect(await runOnFakes(harness, text, { piped: 'mine\n' })).toMatchObject({ code: 0 });
   const { requestId, state } = await asked;
   expect(state).toBe('success');

@@ -97,10 +97,6 @@ test('lists the sections that mention a word, if no heading has it', () => {
   );
 });
 
-test('leaves out the anchors of former headings', () => {
-  expect(readManual(root, 'commands')).not.toContain('<a id=');
-});
-
 test.each(['nonsense', ' ', 'package.json', 'docs/../package.json', '../README', join(root, 'LICENSE')])(
   'doesn’t print %s',
   (name) => {

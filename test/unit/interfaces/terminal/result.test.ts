@@ -207,24 +207,16 @@ describe('the result', () => {
   });
 });
 
-describe('fields and columns of earlier releases', () => {
-  test.each([
-    ['secret list', [], ['Secret', 'State', 'Path in kv']],
-    [
-      'secret status media/jellyfin',
-      ['Properties', 'kv/media/jellyfin', 'Store'],
-      ['ExternalSecret', 'State', 'Last sync'],
-    ],
-    ['vault status', ['Login', 'Raft', 'Stores'], ['Replica', 'State', 'Raft', 'Version']],
-  ])('are in the JSON of %s, but not in its message', async (line, labels, columns) => {
-    const harness = openHarness();
-    const { json } = await run(harness, line);
-    const fields = (json['fields'] ?? []) as readonly { readonly label: string }[];
-    expect(fields.map(({ label }) => label)).toEqual(expect.arrayContaining(labels));
-    expect(json['table']).toMatchObject({ columns });
-    expect((await harness.ask(line)).table?.columns ?? []).not.toContain(columns.at(-1));
-  });
-});
+test.each(['vault status', 'secret sync media/jellyfin', 'secret status media/unknown'])(
+  'the JSON of %s has fields, a table and actions, even if its message has none',
+  async (line) => {
+    expect((await run(openHarness(), line)).json).toMatchObject({
+      fields: expect.any(Array),
+      table: { columns: expect.any(Array), rows: expect.any(Array) },
+      actions: expect.any(Array),
+    });
+  },
+);
 
 describe('the result of an operation', () => {
   test('a rotation has the versions, the keys and each state', async () => {

@@ -85,7 +85,7 @@ test('every heading link resolves', () => {
   expect(links.length).toBeGreaterThan(100);
   const broken = links.filter(({ target, anchor }) => {
     const text = fileText(target);
-    return anchor !== undefined && !anchorsOf(text).includes(anchor) && !text.includes(`<a id="${anchor}">`);
+    return anchor !== undefined && !anchorsOf(text).includes(anchor);
   });
   expect(broken).toEqual([]);
 });

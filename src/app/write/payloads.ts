@@ -1,12 +1,12 @@
 /** Builds the JSON that `chatelaine write` sends to each path. It is the command's only file that opens a value. */
 
-import { isUtf8 } from 'node:buffer';
 import { z } from 'zod';
 import { keyPaths } from '../../adapters/clients/vault/read.ts';
 import type { Encoding, LineWrite, SecretKey, SecretSource, WriteLine } from '../../changes/entry/line.ts';
 import type { KeyPath, SecretValues, Tree } from '../../core/ports/vault.ts';
 import { quote } from '../../core/sanitize.ts';
 import { SecretValue } from '../../core/secret-value.ts';
+import { decodeIfText } from '../../core/utf8.ts';
 import { nestValues } from '../../keys/selection/nested.ts';
 import { askAgain, refusal } from './errors.ts';
 
@@ -146,7 +146,8 @@ function textOf(key: string, value: SecretValue, encoding: Encoding | undefined)
   // External Secrets expects padding in both encodings.
   if (encoding !== undefined)
     return encoding === 'base64' ? base64 : base64.replaceAll('+', '-').replaceAll('/', '_');
-  if (isUtf8(bytes)) return bytes.toString();
+  const text = decodeIfText(bytes);
+  if (text !== undefined) return text;
   throw refusal(
     `${quote(key, 253)} is binary, and Vault only stores text`,
     `Set \`decodingStrategy: Base64\` for that key in the ExternalSecret. ${askAgain} It will encode the key.`,

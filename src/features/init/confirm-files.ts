@@ -1,5 +1,6 @@
 /** Shows the planned files, and writes them after confirmation. */
 
+import { diff } from 'node:util';
 import { count } from '../../core/text.ts';
 import { type Checkout, writeFiles } from './checkout.ts';
 import type { Prompt } from './interview/prompt.ts';
@@ -48,25 +49,9 @@ export async function confirmAndWrite(
   return true;
 }
 
-/** Returns a minimal diff with + and - markers. */
+/** Returns the removed and the added lines, with - and + markers. */
 function describeDifference(before: string, after: string): readonly string[] {
-  const [old, now] = [before.split('\n'), after.split('\n')];
-  let start = 0;
-  while (start < Math.min(old.length, now.length) && old[start] === now[start]) start += 1;
-  let end = 0;
-  while (end < Math.min(old.length, now.length) - start && old.at(-1 - end) === now.at(-1 - end)) end += 1;
-  return markChanges(old.slice(start, old.length - end), now.slice(start, now.length - end));
-}
-
-/** Taking each line's first match is enough, because `init` adds lines, and replaces only a few. */
-function markChanges(old: readonly string[], now: readonly string[]): readonly string[] {
-  const lines: string[] = [];
-  let next = 0;
-  for (const line of old) {
-    const at = now.indexOf(line, next);
-    if (at === -1) lines.push(`- ${line}`);
-    else lines.push(...now.slice(next, at).map((added) => `+ ${added}`));
-    next = Math.max(next, at + 1);
-  }
-  return [...lines, ...now.slice(next).map((added) => `+ ${added}`)];
+  return diff(before.split('\n'), after.split('\n')).flatMap(([side, line]) =>
+    side === 0 ? [] : `${side === 1 ? '-' : '+'} ${line}`,
+  );
 }

@@ -6,3 +6,11 @@ export function initError(activity: string, problem: string, next: string): Chat
   const state = 'Nothing was written.';
   return new ChatelaineError({ code: 'config-invalid', activity, problem, state, next });
 }
+
+export function notUtf8Error(path: string): ChatelaineError {
+  return initError(
+    `reading ${path}`,
+    'the file isn’t UTF-8 text',
+    'Save the file as UTF-8, then run init again.',
+  );
+}

@@ -9,7 +9,8 @@ import { parseFutureExpiry } from '../../core/expiry-date.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { SecretValues } from '../../core/ports/vault.ts';
 import { SecretValue } from '../../core/secret-value.ts';
-import { decodeValue, findValueProblem, notTextProblem } from '../../keys/values/entered.ts';
+import { decodeIfText } from '../../core/utf8.ts';
+import { findValueProblem, notTextProblem } from '../../keys/values/entered.ts';
 
 /**
  * The form parts for each value: a single-line field, a multi-line field, a file, the choice about a final line
@@ -102,7 +103,7 @@ async function readField(data: FormData, index: number): Promise<FieldResult> {
   if (inputs === 0) return { problem: 'is empty' };
   if (inputs > 1) return { problem: 'was entered in more than one field. Use only one' };
   if (line !== '') return { text: line };
-  const text = upload === undefined ? lines : decodeValue(new Uint8Array(await upload.arrayBuffer()));
+  const text = upload === undefined ? lines : decodeIfText(new Uint8Array(await upload.arrayBuffer()));
   if (text === undefined) return { problem: notTextProblem };
   return applyLineBreakChoice(text, toText(data.get(`end-${index}`)));
 }

@@ -8,6 +8,7 @@ import {
   parseYaml,
   type YamlProblem,
 } from '../../core/formats/yaml.ts';
+import { isNotUtf8, notUtf8Cause } from '../../core/utf8.ts';
 import { formatKey, type Problem, validate } from './problems/schema.ts';
 
 export type CheckedFile<Value> =
@@ -104,6 +105,7 @@ function isFollowedByComment(text: string, offset: number): boolean {
 
 /** Says why a file can't be read, such as `file not found`. It doesn't use the error's message, which has the path. */
 export function describeReadError(error: unknown): string {
+  if (isNotUtf8(error)) return notUtf8Cause;
   const reasons: Readonly<Record<string, string>> = {
     ENOENT: 'file not found',
     ENOTDIR: 'file not found',

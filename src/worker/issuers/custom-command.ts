@@ -6,6 +6,7 @@ import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { poll } from '../../core/async/poll.ts';
 import type { ReportedFailure } from '../../core/ports/worker-job.ts';
+import { decodeIfText } from '../../core/utf8.ts';
 import { WorkerError } from '../error.ts';
 import type { IssuerContext } from './issuer.ts';
 
@@ -53,6 +54,8 @@ export async function callIssuerCommand(
 }
 
 /** Threat: a symbolic link would be resolved in the worker's container, which has the token for Vault. */
-function readAnswer(file: string): Promise<string> {
-  return readFile(file, { encoding: 'utf8', flag: constants.O_RDONLY | constants.O_NOFOLLOW });
+async function readAnswer(file: string): Promise<string> {
+  const text = decodeIfText(await readFile(file, { flag: constants.O_RDONLY | constants.O_NOFOLLOW }));
+  if (text === undefined) throw new WorkerError('issuer-unexpected');
+  return text;
 }

@@ -16,7 +16,6 @@ test.each([
   ['token\u00a0', 'token\u00a0', ['white-space']],
   ['\ufefftoken\n\n', 'token\n\n', ['mark-dropped', 'white-space']],
   ['token\u200b', 'token\u200b', ['invisible']],
-  [Buffer.from('\ufefftoken\r\n', 'utf16le'), 'token', []],
   ['a\0\r\0\n\0', 'a\0\r\0\n\0', ['invisible']],
   ['one\ntwo\n', 'one\ntwo\n', []],
   ['\ufeffone\r\ntwo\r\n', '\ufeffone\r\ntwo\r\n', ['mark-kept']],
@@ -29,6 +28,7 @@ test.each([
 test.each([
   ['is empty', () => read('\ufeff\n')],
   ['not a UTF-8', () => read(Buffer.from([0xff]))],
+  ['UTF-16', () => read(Buffer.from('\ufefftoken\r\n', 'utf16le'))],
   ['For binary data', () => read(Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0]))],
   ['longer than', () => read('x'.repeat(300_000))],
   ['is a terminal', () => read('x', { isTTY: true })],

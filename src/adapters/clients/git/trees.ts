@@ -6,6 +6,7 @@ import type { Call } from '../../../core/async/call.ts';
 import { untilAborted } from '../../../core/async/promises.ts';
 import type { CommitId } from '../../../core/names/names.ts';
 import type { FolderEntry, GitHost } from '../../../core/ports/git-host.ts';
+import { decodeIfText } from '../../../core/utf8.ts';
 import { gitHostError, unexpectedResponseError } from './errors.ts';
 import { encodePath, type HostClient, type Request } from './request.ts';
 import { Blob, Entries, File, Tree } from './schemas.ts';
@@ -226,9 +227,5 @@ function hasFile(folders: Folders, path: string): boolean {
  * the file back with the invalid bytes replaced or dropped.
  */
 function decode(content: string): string | undefined {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(Buffer.from(content, 'base64'));
-  } catch {
-    return undefined;
-  }
+  return decodeIfText(Buffer.from(content, 'base64'));
 }

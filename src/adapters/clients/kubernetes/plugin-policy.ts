@@ -9,8 +9,9 @@ import { basename, delimiter, isAbsolute, join, resolve } from 'node:path';
 import type { User } from '@kubernetes/client-node';
 import { z } from 'zod';
 import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
-import { decodeText, parseYaml } from '../../../core/formats/yaml.ts';
+import { parseYaml } from '../../../core/formats/yaml.ts';
 import { quote } from '../../../core/sanitize.ts';
+import { decodeText, isNotUtf8 } from '../../../core/utf8.ts';
 
 /** kubectl 1.35 calls the field `name`, and later versions `command`. */
 const Entry = z
@@ -77,7 +78,7 @@ function readPolicy(file: string, env: NodeJS.ProcessEnv): z.infer<typeof Policy
     text = decodeText(readFileSync(file));
   } catch (error) {
     if (!env['KUBERC'] && (error as NodeJS.ErrnoException).code === 'ENOENT') return {};
-    throw unknownPolicy(file, 'the file can’t be read');
+    throw unknownPolicy(file, isNotUtf8(error) ? 'the file isn’t UTF-8 text' : 'the file can’t be read');
   }
   const documents = parseYaml(text).documents.filter(({ value, problem }) => value || problem);
   if (documents.length === 0) return {};

@@ -69,7 +69,7 @@ describe('the token', () => {
     ['BAO_TOKEN_PATH replaces the file for VAULT_ADDR', { VAULT_ADDR: 'a', BAO_TOKEN_PATH }, {}, 'path'],
     ['vault doesn’t read VAULT_TOKEN_PATH', { VAULT_TOKEN_PATH: BAO_TOKEN_PATH }, {}, 'file'],
     ['BAO_TOKEN_PATH is no file', { BAO_ADDR: 'b', BAO_TOKEN_PATH: directory }, {}, undefined],
-    ['the file is in UTF-16', {}, { '.vault-token': Buffer.from('\ufefffile\r\n', 'utf16le') }, 'file'],
+    ['the file has a byte order mark', {}, { '.vault-token': '\ufefffile\r\n' }, 'file'],
     ['a comment names no helper', {}, { '.vault': `# ${helper}` }, 'file'],
     ['nothing replaces a failing helper', {}, { '.vault': failing, '.bao': helper }, undefined],
     ['nothing replaces a helper without a token', {}, { '.vault': silent }, undefined],
@@ -78,6 +78,12 @@ describe('the token', () => {
     for (const [name, content] of Object.entries({ '.vault-token': 'file\n', ...files }))
       writeFileSync(join(HOME, name), content);
     expect(readOwnToken({ HOME, ...env })).toBe(expected);
+  });
+
+  test('a token file in UTF-16 is refused with its cause', () => {
+    const HOME = mkdtempSync(join(directory, 'home-'));
+    writeFileSync(join(HOME, '.vault-token'), '\ufefffile\r\n', 'utf16le');
+    expect(() => readOwnToken({ HOME })).toThrow('.vault-token isn’t UTF-8 text');
   });
 });
 

@@ -35,7 +35,7 @@ const files = { "Jo's key": value };
 test.each([
   ['typed', { types: [value] }],
   ['piped', { piped: `${value}\n` }],
-  ['in a UTF-16 file', { piped: 'key\n', files: { key: utf16(`\ufeff${value}\r\n`) } }],
+  ['in a file from Windows', { piped: 'key\n', files: { key: `\ufeff${value}\r\n` } }],
   ['dragged in with quotes', { piped: "'Jo'\\''s key' \n", files }],
   ['dragged in with backslashes', { piped: "Jo\\'s\\ key \n", files }],
   ['dragged in on Windows', { piped: `"Jo's key"\n`, files }],

@@ -170,7 +170,7 @@ test.each([
 ] as const)('doesn’t edit a release in %s', async (encoding, start) => {
   const laptop = await open();
   await writeFile(join(laptop.clone, release), Buffer.from(start + installed[release], encoding));
-  expect((await runUnchanged(laptop, { alerts: 'C0PLATFORM' })).text).toContain('line 1 isn’t UTF-8');
+  expect((await runUnchanged(laptop, { alerts: 'C0PLATFORM' })).text).toContain('the file isn’t UTF-8 text');
 });
 
 test('keeps an edit that is made while the question is open', async () => {

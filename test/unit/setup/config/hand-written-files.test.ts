@@ -50,8 +50,17 @@ test.each([
   expect(load(text)).toMatchObject(expected);
 });
 
-test('the configuration can be UTF-16', () => {
-  expect(load(Buffer.from(`\ufeff${vault}`, 'utf16le'))).toMatchObject(plain);
+test.each(['', '# A comment\n', '---\n'])('a byte order mark and CRLF change nothing before %j', (start) => {
+  const text = `${start}${vault}groups:\n  admins: [U01]\n`;
+  expect(load(`\ufeff${text.replaceAll('\n', '\r\n')}`)).toEqual(load(text));
+});
+
+test.each([
+  ['UTF-16', Buffer.from(`\ufeff${vault}`, 'utf16le')],
+  ['UTF-16 without a mark', Buffer.from(vault, 'utf16le')],
+  ['Latin-1', Buffer.from(`# Zoë\n${vault}`, 'latin1')],
+])('a configuration in %s is refused with its cause', (_encoding, bytes) => {
+  expect(() => load(bytes)).toThrow('Save it as UTF-8');
 });
 
 test.each([

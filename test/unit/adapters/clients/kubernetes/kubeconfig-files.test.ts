@@ -47,7 +47,7 @@ test.each([
     ["contexts: [{ name: typo, context: { cluster: '' } }]", complete(1)],
   ],
   ['an unused cluster without a server', ['clusters: [{ name: old, cluster: {} }]', complete(1)]],
-  ['UTF-16', [Buffer.from(`\ufeff${complete(1)}`, 'utf16le')]],
+  ['a byte order mark', [`\ufeff${complete(1)}`]],
 ])('accepts %s, as kubectl does', (_what, contents) => {
   const config = load(...contents);
   expect(config.getCurrentCluster()).toMatchObject({
@@ -59,6 +59,7 @@ test.each([
 
 test.each([
   [undefined, '0: file not found'],
+  [Buffer.from('\ufeffusers: []', 'utf16le'), '0: it isn’t UTF-8 text'],
   ['users:\n\t- token: hunter2\n', '0: the YAML is invalid on line 2: the line is indented with a tab'],
   ['users: [{ name: a, user: { token-file: /missing } }]', '0: a user is invalid'],
 ])('names the file and the cause for %j', (content, cause) => {

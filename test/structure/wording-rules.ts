@@ -60,7 +60,7 @@ export const inspectOutput = {
     'src/features/pull-requests/watch/phases/editing.ts': 1,
   },
   'only change how a text is shown': {
-    'commands/secret/status/cards.ts': 2,
+    'commands/secret/status/delivery.ts': 1,
     'commands/vault/doctor/cards.ts': 1,
     'src/interfaces/slack/forms/build.ts': 1,
     'src/interfaces/terminal/command-spec.ts': 1,

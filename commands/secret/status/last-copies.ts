@@ -1,9 +1,9 @@
-/** Adds to the card of `secret status` that a restart may destroy the only copy of a value. */
+/** Tells the user of `secret status` that a restart may destroy the only copy of a value. */
 
 import { nameUsersOf } from '../../../src/changes/delivery/pods/last-copies.ts';
 import { formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
-import type { Card } from '../../../src/core/cards/card.ts';
+import type { Section } from '../../../src/core/cards/sections.ts';
 import { formatFullName, isNameOf } from '../../../src/core/names/locate.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
@@ -22,21 +22,21 @@ export async function readLastCopies(
   return (copies ?? []).filter(({ reader }) => names.has(formatObjectName(reader)));
 }
 
-export function withLastCopies(card: Card, target: string, copies: readonly Consumer[]): Card {
-  if (copies.length === 0) return card;
+function hasOwnCopy(target: string, copies: readonly Consumer[]): boolean {
+  return copies.some(({ reader }) => isNameOf(target, formatObjectName(reader)));
+}
+
+export function lastCopiesTitle(target: string, copies: readonly Consumer[]): string {
+  return `${target}: ${hasOwnCopy(target, copies) ? 'running' : 'another app’s'} pods may have the only copy of a value`;
+}
+
+export function lastCopiesSection(target: string, copies: readonly Consumer[]): Section {
+  if (copies.length === 0) return {};
   const names = [...new Set(copies.map(({ workload }) => formatWorkload(workload)))];
-  const isOwn = copies.some(({ reader }) => isNameOf(target, formatObjectName(reader)));
   return {
-    ...card,
-    ...(card.state !== 'failure' && {
-      state: 'warning',
-      title: `${target}: ${isOwn ? 'running' : 'another app’s'} pods may have the only copy of a value`,
-    }),
     lines: [
-      `${isOwn ? 'Its Secret' : 'A Secret that shares its values'} synced after Vault lost data, so ${nameOrCount(names, 'workload')} may still run with a newer value. Recover it with docs/runbooks/restore.md#secrets-that-have-already-synced.`,
+      `${hasOwnCopy(target, copies) ? 'Its Secret' : 'A Secret that shares its values'} synced after Vault lost data, so ${nameOrCount(names, 'workload')} may still run with a newer value. Recover it with docs/runbooks/restore.md#secrets-that-have-already-synced.`,
       ['Once Vault has the right values, run ', botCommand('secret sync', { target, restart: true })],
-      ...(card.lines ?? []),
     ],
-    actions: (card.actions ?? []).filter(({ command }) => command.name !== 'secret sync'),
   };
 }

@@ -10,7 +10,7 @@ import type { ProposalRecord } from '../../../src/workflows/proposals/proposal.t
 import {
   findWaitingPullRequests,
   pullRequestFacts,
-  withPullRequests,
+  pullRequestSection,
 } from '../../../src/workflows/proposals/waiting.ts';
 
 /** Rethrows `error`, which the search for a secret has thrown, if no pull request matches. Otherwise it keeps its code. */
@@ -25,7 +25,7 @@ export async function proposedStatus(
   const targets = [...new Set(waiting.found.map(({ target }) => target))];
   const title = `${listInProse(targets)} ${plural(targets.length, 'hasn’t', 'haven’t')} been created yet`;
   return {
-    card: withPullRequests({ state: 'waiting', title }, waiting),
+    card: { state: 'waiting', title, ...pullRequestSection(waiting) },
     facts: () => ({ error: { code: error.code, mayHaveChanged: false }, ...pullRequestFacts(waiting) }),
   };
 }

@@ -1,6 +1,7 @@
-/** Adds a secret's open work, expiry dates and revocations to the card of `secret status`. */
+/** The sections of `secret status` about a secret's open work, expiry dates and revocations. */
 
-import { type Action, type Card, type Field, mentionActor, type Text } from '../../../src/core/cards/card.ts';
+import { type Action, type Field, mentionActor, type Text } from '../../../src/core/cards/card.ts';
+import type { Section } from '../../../src/core/cards/sections.ts';
 import { describeExpiryDate } from '../../../src/core/expiry-date.ts';
 import type { IssuerEntry } from '../../../src/core/ports/issuers.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
@@ -20,93 +21,85 @@ import {
 } from '../../../src/workflows/todo/actions.ts';
 import { workLines } from '../../../src/workflows/todo/cards.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
-import { kindsOfWork, type WorkKind } from '../../../src/workflows/todo/kinds.ts';
-import { distinctProblems, findBlocker } from '../../../src/workflows/todo/problems.ts';
+import { distinctProblems } from '../../../src/workflows/todo/problems.ts';
 import type { WorkList } from '../../../src/workflows/todo/read.ts';
-import { renewalLinks, workLabel, workSubject } from '../../../src/workflows/todo/wording.ts';
+import { renewalLinks } from '../../../src/workflows/todo/wording.ts';
 import { ownCauses } from './causes.ts';
+import type { Judgement } from './judge.ts';
 import { loginFields } from './logins.ts';
-import { withWayBack } from './way-back.ts';
 
-export function withWork(
+export interface SecretWork extends WorkList {
+  /** The items of other secrets that are the cause of this one's. */
+  readonly elsewhere: readonly WorkItem[];
+}
+
+/** The sections on either side of the one about the delivery, and the items that have lines in them. */
+interface WorkSections extends Readonly<Record<'before' | 'after', Section>> {
+  readonly printed: readonly WorkItem[];
+}
+
+export function hasUnreadPath({ paths }: Secret, { catalog }: WorkList): boolean {
+  return paths.some((path) => catalog.unread.has(path));
+}
+
+/** `offered` are the buttons about the delivery, which aren't repeated. */
+export function workSections(
   context: CommandContext,
   secret: Secret,
-  card: Card,
-  { open, dismissed, catalog, elsewhere }: WorkList & { readonly elsewhere: readonly WorkItem[] },
-): Card {
+  work: SecretWork,
+  { delivery, listed, offered }: Judgement & { readonly offered: readonly Action[] },
+): WorkSections {
+  const { open, dismissed, catalog, elsewhere } = work;
   const now = context.clock.now();
-  const { lines = [], fields = [], details = [], actions = [] } = card;
-  const isGreen = card.state === 'success';
-  const described = describedKinds(card, open);
-  // An undelivered item with a key is about its old value, which the card doesn't describe.
-  const items = open.filter(
-    ({ kind, key, obstacle }) =>
-      !described.includes(kind) || obstacle !== undefined || (kind === 'undelivered' && key !== undefined),
-  );
-  const causes = [...ownCauses(open.filter((each) => !items.includes(each))), ...elsewhere];
-  const gaps = isGreen && secret.paths.some((path) => catalog.unread.has(path)) ? gapLines(catalog) : [];
+  const printed = [...listed, ...ownCauses(open.filter((each) => !listed.includes(each))), ...elsewhere];
+  const gaps = delivery === 'complete' && hasUnreadPath(secret, work) ? gapLines(catalog) : [];
   const steps = nextActions(
-    items
+    listed
       .filter((each) => mayWorkOn(context, each) && each.next !== 'inspect' && !each.obstacle)
       // An undelivered version is only listed here if its app works.
       .map((each) => ({ ...each, needsUndo: false, wayBack: undefined })),
     context,
   );
-  const links = renewalLinks([...items, ...catalog.paths.flatMap(linksOf)]);
-  const whole: Card = {
-    ...card,
-    ...(gaps.length > 0 && { state: 'warning' }),
-    ...headline(card, items),
-    lines: [...itemLines([...items, ...causes], now), ...gaps, ...lines],
-    fields: [
-      ...fields,
-      ...secret.paths.flatMap((path) => issuerEntriesAt(context, path)).map(issuerField),
-      ...catalog.paths.flatMap((each) => loginFields(context, each)),
-      ...catalog.paths.flatMap((each) => expiryFields(each, now)),
-    ],
-    details: [...details, ...catalog.paths.flatMap(revocationLines), ...workLines(dismissed, now)],
-    actions: [
-      ...undoActions(context, card, open),
-      ...nextActions(elsewhere.filter((each) => mayWorkOn(context, each))),
-      ...steps.filter(({ command }) => !actions.some((each) => each.command.line === command.line)),
-      ...cardActions(context, card, open),
-      ...items
-        .slice(0, 1)
-        .filter((each) => mayWorkOn(context, each, 'policy'))
-        .map(dismissAction),
-    ],
-    ...(links.length > 0 && { links }),
+  const stops = stopReminderActions(open.filter((each) => mayWorkOn(context, each, 'policy')));
+  const isFailing = delivery === 'failing';
+  const links = renewalLinks([...listed, ...catalog.paths.flatMap(linksOf)]);
+  return {
+    printed,
+    before: {
+      lines: [...itemLines(printed, now), ...gaps],
+      actions: [
+        ...(isFailing ? undoActions(context, open) : []),
+        ...nextActions(elsewhere.filter((each) => mayWorkOn(context, each))),
+        ...steps.filter(({ command }) => !offered.some((each) => each.command.line === command.line)),
+        ...(isFailing ? [] : stops),
+      ],
+      ...(links.length > 0 && { links }),
+    },
+    after: {
+      fields: [
+        ...secret.paths.flatMap((path) => issuerEntriesAt(context, path)).map(issuerField),
+        ...catalog.paths.flatMap((each) => loginFields(context, each)),
+        ...catalog.paths.flatMap((each) => expiryFields(each, now)),
+      ],
+      details: [...catalog.paths.flatMap(revocationLines), ...workLines(dismissed, now)],
+      actions: [
+        ...(isFailing ? stops : []),
+        ...listed
+          .slice(0, 1)
+          .filter((each) => mayWorkOn(context, each, 'policy'))
+          .map(dismissAction),
+      ],
+    },
   };
-  return withWayBack(context, whole, open, [...items, ...causes]);
 }
 
-/** The kinds of work that the card already describes in more detail. `whileBeingChecked` leaves only the delivery. */
-function describedKinds({ state }: Card, open: readonly WorkItem[]): readonly WorkKind[] {
-  if (state === 'success') return ['overdue', 'paused'];
-  return state === 'info' && open.some(({ isBeingChecked }) => isBeingChecked)
-    ? ['overdue', 'paused', 'undelivered']
-    : ['overdue', 'paused', 'undelivered', 'sync-failing', 'key-removed', 'key-missing'];
-}
-
-/** Offers the undo of a version that made a workload fail, for as long as one fails. */
-function undoActions(context: CommandContext, { state }: Card, open: readonly WorkItem[]): readonly Action[] {
-  if (state !== 'failure') return [];
+/** Offers the undo of a version that made a workload fail. */
+function undoActions(context: CommandContext, open: readonly WorkItem[]): readonly Action[] {
   return nextActions(
     open.filter(
       (each) => each.needsUndo && !each.wayBack && !each.isBeingChecked && mayWorkOn(context, each),
     ),
   );
-}
-
-/** Adds the buttons that stop a reminder. They come first, unless something is failing. */
-function cardActions(
-  context: CommandContext,
-  { state, actions = [] }: Card,
-  open: readonly WorkItem[],
-): readonly Action[] {
-  const stops = stopReminderActions(open.filter((each) => mayWorkOn(context, each, 'policy')));
-  const others = actions.filter((each) => !isFutileSync(each, open));
-  return state === 'failure' ? [...others, ...stops] : [...stops, ...others];
 }
 
 /** An undelivered version is only among the items if the card has found that version everywhere. */
@@ -125,31 +118,6 @@ function itemLines(items: readonly WorkItem[], now: number): readonly Text[] {
           `The change to v${version} is still on the to-do list. If its command is still running, wait for that result. Otherwise, run a sync to close it.`,
       ),
   ];
-}
-
-/** A sync is refused while a password may not be set, and only repeats its result until an old value is confirmed gone. */
-function isFutileSync({ command }: Action, open: readonly WorkItem[]): boolean {
-  const blocker = findBlocker(open);
-  return (
-    command.name === 'secret sync' &&
-    (blocker?.next === 'revoke' || blocker?.kind === 'password-not-set') &&
-    open.every(({ path }) => path === blocker.path)
-  );
-}
-
-/** A delivery that is still running decides the result, unless a workload is failing already. */
-export function whileBeingChecked(card: Card, { open }: WorkList): Card {
-  const item = open.find(({ isBeingChecked }) => isBeingChecked);
-  if (item === undefined || card.state === 'failure') return card;
-  const title = `Version ${item.version} of ${item.target} is still being checked`;
-  return { ...card, state: 'info', title, lines: [], actions: [] };
-}
-
-/** The most urgent warning becomes the title, unless the card already has bad news. */
-function headline({ state }: Card, items: readonly WorkItem[]): Partial<Card> {
-  const worst = items.find(({ kind }) => kindsOfWork[kind].isWarning);
-  if (worst === undefined || state === 'failure' || state === 'warning') return {};
-  return { state: 'warning', title: `${workSubject(worst)} needs attention: ${workLabel(worst)}` };
 }
 
 function linksOf({ facts }: CatalogPath): Parameters<typeof renewalLinks>[0] {

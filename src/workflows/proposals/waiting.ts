@@ -2,7 +2,8 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
-import type { Card, Link } from '../../core/cards/card.ts';
+import type { Link } from '../../core/cards/card.ts';
+import type { Section } from '../../core/cards/sections.ts';
 import type { Actor } from '../../core/names/names.ts';
 import type { ResultEntry, ResultFacts } from '../../core/result/schema.ts';
 import type { View } from '../../engine/operation.ts';
@@ -59,8 +60,7 @@ const states: Readonly<Record<ResultEntry<'pullRequests'>['waitsFor'], string>> 
 /** Each has a button, and a message has room for ten. */
 const maxShown = 5;
 
-/** Leaves the card's state as it is, because exit codes follow that. */
-export function withPullRequests(card: Card, { found, problem }: WaitingPullRequests): Card {
+export function pullRequestSection({ found, problem }: WaitingPullRequests): Section {
   const shown = found.slice(0, maxShown);
   const more = found.length - shown.length;
   const lines = [
@@ -71,12 +71,8 @@ export function withPullRequests(card: Card, { found, problem }: WaitingPullRequ
   ];
   const links = shown.map(({ number, url }): Link => ({ label: `Open pull request #${number}`, url }));
   return {
-    ...card,
-    ...(shown.length > 0 && {
-      lines: [...(card.lines ?? []), ...lines],
-      links: [...(card.links ?? []), ...links],
-    }),
-    ...(problem && { details: [...(card.details ?? []), `Couldn’t check the pull requests: ${problem}.`] }),
+    ...(shown.length > 0 && { lines, links }),
+    ...(problem && { details: [`Couldn’t check the pull requests: ${problem}.`] }),
   };
 }
 

@@ -53,9 +53,7 @@ export function findNamesInUse(
     inPods.flatMap((each) => (names.includes(each.key) ? each.name : []));
   const otherKeys = [...new Set(reads.flatMap(({ property }) => property ?? []))];
   const isForArgo = readers.some(({ targetSecret }) => targetSecret === 'argocd-secret');
-  const prefixes = readers
-    .flatMap((reader) => reader.reads)
-    .flatMap((read) => (read.path === path && read.prefix) || []);
+  const prefixes = reads.flatMap(({ prefix }) => prefix || []);
   const readsOf = Map.groupBy(reads, ({ property }) => property);
   return keys.map((key) => {
     const secretKeys = (readsOf.get(key) ?? []).flatMap(({ secretKey }) => secretKey ?? []);

@@ -100,6 +100,30 @@ describe('encryption keys', () => {
     expect(harness.vault.writes).toEqual([]);
   });
 
+  test('a key is suspected by the name that a template gives it after a prefix', async () => {
+    const harness = harnessWith('key');
+    const renamedInTemplate = [{ from: 'app_key', to: 'N8N_ENCRYPTION_KEY' }];
+    harness.cluster.add(
+      externalSecret('flows/app', [], {
+        reads: [{ ...reads('flows/app'), prefix: 'app_' }],
+        renamedInTemplate,
+      }),
+    );
+    expect(wordsOf(await harness.ask('secret rotate flows/app key --location vault-only'))).toContain(
+      'unreadable',
+    );
+  });
+
+  test('a schedule that names one beside an ordinary key is refused', async () => {
+    const harness = harnessWith('token');
+    const locations = { 'chatelaine-locations': 'token=vault-only,MEILI_MASTER_KEY=vault-only' };
+    harness.vault.put('flows/app', { token: canary, MEILI_MASTER_KEY: canary }, locations);
+    const card = await harness.ask('secret policy flows/app token MEILI_MASTER_KEY --every 30d --auto');
+    expect(card.state).toBe('failure');
+    expect(wordsOf(card)).toContain('MEILI_MASTER_KEY');
+    expect(harness.vault.secrets.get('flows/app')?.custom).toEqual(locations);
+  });
+
   test('a key is suspected by its workload’s image', async () => {
     const harness = harnessWith('password');
     harness.cluster.run(workload('flows/backup', { images: ['restic/restic:0.18.0'] }), 'app');

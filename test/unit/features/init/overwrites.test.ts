@@ -173,6 +173,12 @@ test.each([
   expect((await runUnchanged(laptop, { alerts: 'C0PLATFORM' })).text).toContain('the file isn’t UTF-8 text');
 });
 
+test('stops at a manifest in UTF-16, which may be an installation', async () => {
+  const laptop = await open();
+  await writeFile(join(laptop.clone, 'other.yaml'), `\uFEFF${installed[release]}`, 'utf16le');
+  expect(() => readCheckout(laptop.clone)).toThrow(/other.yaml.*isn’t UTF-8/s);
+});
+
 test('keeps an edit that is made while the question is open', async () => {
   const laptop = await open();
   const confirm = () => laptop.write(release, 'edited: true\n').then(() => true);

@@ -207,16 +207,12 @@ describe('the result', () => {
   });
 });
 
-test.each(['vault status', 'secret sync media/jellyfin', 'secret status media/unknown'])(
-  'the JSON of %s has fields, a table and actions, even if its message has none',
-  async (line) => {
-    expect((await run(openHarness(), line)).json).toMatchObject({
-      fields: expect.any(Array),
-      table: { columns: expect.any(Array), rows: expect.any(Array) },
-      actions: expect.any(Array),
-    });
-  },
-);
+test.each([
+  ['vault status', { fields: [{ label: 'Login' }, { label: 'Raft' }] }],
+  ['secret status media/jellyfin', { table: { columns: ['ExternalSecret', 'State', 'Last sync'] } }],
+])('the JSON of %s has a documented part that its message leaves out', async (line, part) => {
+  expect((await run(openHarness(), line)).json).toMatchObject(part);
+});
 
 describe('the result of an operation', () => {
   test('a rotation has the versions, the keys and each state', async () => {

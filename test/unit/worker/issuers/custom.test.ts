@@ -49,6 +49,11 @@ test.each(['old', '--flag'])('refuses a new key with the ID %s', async (id) => {
   await expect(issuer.create('name', 'old')).rejects.toThrow('issuer-unexpected');
 });
 
+test('refuses a new key that isn’t UTF-8, instead of replacing a byte', async () => {
+  const { issuer } = await serve(String.raw`printf '{"id": "new", "secret": "a\351"}'`);
+  await expect(issuer.create('name', 'old')).rejects.toThrow('issuer-unexpected');
+});
+
 test('doesn’t run a command again after its container was restarted', async () => {
   const { issuer, exited, start } = await serve('[ -e ran ] || { touch ran; kill -KILL $PPID; }');
   void exited.then(start);

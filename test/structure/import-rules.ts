@@ -120,7 +120,8 @@ const siblings: Readonly<Record<string, readonly string[]>> = {
   'src/engine/permissions': [],
 
   'src/changes/verdict': [],
-  'src/changes/delivery': ['src/changes/verdict'],
+  'src/changes/orphans': [],
+  'src/changes/delivery': ['src/changes/verdict', 'src/changes/orphans'],
 
   'src/workflows/freeze': [],
   'src/workflows/health': [],

@@ -2,9 +2,10 @@
 
 import { findStalled } from '../../../src/changes/apps/stalled.ts';
 import { surveyApps } from '../../../src/changes/apps/survey.ts';
-import { findUnmet, type UnmetReference } from '../../../src/changes/apps/unmet.ts';
+import { findUnmet, type UnmetReference, withOrphans } from '../../../src/changes/apps/unmet.ts';
 import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
 import { unverifiableHolder } from '../../../src/changes/delivery/state.ts';
+import { readOrphans } from '../../../src/changes/orphans/read.ts';
 import { lackedKeys } from '../../../src/changes/references/stuck.ts';
 import type { Holder, Inventory } from '../../../src/changes/verdict/inventory.ts';
 import { reasonsOf } from '../../../src/changes/verdict/inventory-cards.ts';
@@ -38,10 +39,17 @@ export async function withStuckPods(
   if (namespace === undefined || !isKnownError(error, 'no-such-secret')) return error;
   const secrets = context.secrets.all(namespace);
   const survey = await surveyApps(context, { secrets, includes: () => true }, 'namespace');
-  const certain = findUnmet(context, survey, () => undefined);
+  const { orphans } = await readOrphans(context, context.call);
+  const certain = withOrphans(
+    findUnmet(context, survey, () => undefined),
+    survey,
+    orphans,
+  );
   const unmet = [...certain, ...findStalled(context, survey, () => undefined, certain)].filter(
-    ({ secret, readers }) =>
-      target.endsWith(`/${secret}`) || readers.some((each) => formatObjectName(each) === target),
+    ({ secret, readers, reason }) =>
+      target.endsWith(`/${secret}`) ||
+      (reason.code === 'secret-orphaned' && reason.target === target) ||
+      readers.some((each) => formatObjectName(each) === target),
   );
   const named = secrets.filter((each) => formatObjectName(each) === target);
   const causes = [...(await describeFailures(context, named)), ...reasonsOf(unmetHolders(unmet))];
@@ -81,6 +89,7 @@ export function unmetTitle(name: string, [first]: Inventory): string | undefined
     return `${name}: ${first.name} may be missing ${listSomeKeys(first.reason.unused)}`;
   const keys = lackedKeys(first.reason);
   if (keys.length > 0) return `${name}: ${first.name} doesn’t get ${listSomeKeys(keys)}`;
+  if (first.reason?.code === 'secret-orphaned') return `${name}: ${first.name} has lost an ExternalSecret`;
   return first.reason?.code === 'template-ignores-values'
     ? `${name}: no value from Vault reaches its Secret`
     : `${name}: ${first.name} is waiting for a Secret`;

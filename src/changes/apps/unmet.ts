@@ -4,6 +4,7 @@ import { formatObjectName, type ObjectName, type ResourceName } from '../../core
 import type { KeysAt, SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { runsPods, type UnreadyWorkload } from '../../core/ports/workloads.ts';
 import { formatWorkload } from '../delivery/state.ts';
+import type { Orphan } from '../orphans/read.ts';
 import { findMissingIn } from '../references/compare.ts';
 import { missingKeyReason } from '../references/holders.ts';
 import {
@@ -24,7 +25,7 @@ export interface UnmetReference {
   readonly secret: string;
   /** The surveyed secrets that this concerns. Empty if none makes that Secret, has a similar name, or serves the workload. */
   readonly readers: readonly SyncedSecret[];
-  readonly reason: StuckReason | { readonly code: 'template-ignores-values' };
+  readonly reason: StuckReason | Orphan['reason'] | { readonly code: 'template-ignores-values' };
   /** Empty if it is about the whole Secret. */
   readonly keys: readonly string[];
   /** Set if a pod is waiting already. Otherwise the next one will. */
@@ -57,6 +58,29 @@ export function findUnmet(ports: StuckPorts, survey: AppSurvey, keysAt: KeysAt):
       .flatMap((reader) => findIgnored(ports, reader, keysAt))
       .filter(({ readers }) => !fromSpecs.some((each) => each.readers[0] === readers[0])),
   ];
+}
+
+/** Adds the workloads whose Secret was deleted with its ExternalSecret. That also explains a pod that waits for it. */
+export function withOrphans(
+  unmet: readonly UnmetReference[],
+  survey: AppSurvey,
+  orphans: readonly Orphan[],
+): readonly UnmetReference[] {
+  const idOf = ({ workload, secret }: UnmetReference): string => `${formatWorkload(workload)} ${secret}`;
+  const all = new Map<string, UnmetReference>();
+  for (const { secret, workload, reason } of orphans) {
+    const readers = readersServing(survey, workload);
+    if (secret.isKept || (readers.length === 0 && !survey.includes(secret))) continue;
+    const found = { workload, secret: secret.name, readers, reason, keys: [] };
+    all.set(idOf(found), { ...unmet.find((each) => idOf(each) === idOf(found)), ...found });
+  }
+  return [...all.values(), ...unmet.filter((each) => !all.has(idOf(each)))];
+}
+
+function readersServing(survey: AppSurvey, workload: UnmetReference['workload']): readonly SyncedSecret[] {
+  return survey.consumers
+    .filter((each) => formatWorkload(each.workload) === formatWorkload(workload))
+    .map((each) => each.reader);
 }
 
 function findIgnored(
@@ -102,10 +126,7 @@ export function readersConcerned(
   if (isMade && (!hasSecret(reader) || (reason.code === 'secret-awaited' && survey.at - since < retryMs)))
     return undefined;
   const own = survey.secrets.filter((each) => reader && formatObjectName(each) === formatObjectName(reader));
-  const served = survey.consumers
-    .filter((each) => !isMade && formatWorkload(each.workload) === formatWorkload(workload))
-    .map((each) => each.reader);
-  const readers = [...own, ...served];
+  const readers = [...own, ...(isMade ? [] : readersServing(survey, workload))];
   const name = { namespace: workload.namespace, name: secret as ResourceName };
   return readers.length > 0 || (reader === undefined && survey.includes(name)) ? readers : undefined;
 }

@@ -1,8 +1,6 @@
 /** Holds back the restarts that would also deliver another key's value, which its server is known not to have. */
 
-import { formatObjectName, type KeyName, type VaultPath } from '../../core/names/names.ts';
-import { withClause } from '../../core/reasons/reason.ts';
-import type { SkipCause } from '../../core/reasons/skips.ts';
+import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import { readChanges } from '../../keys/metadata/changes.ts';
 import type { Dated } from '../../keys/metadata/dates.ts';
 import { readDeliveredVersion } from '../../keys/metadata/delivered-keys.ts';
@@ -12,15 +10,9 @@ import { readVersionRecords } from '../../keys/metadata/versions.ts';
 import { firstVersionOfValue, keyStatesOf, setupOf } from '../../keys/state/read.ts';
 import { observeConsumers } from '../delivery/observe-pods.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
+import { holdRestarts } from '../delivery/plan/holds.ts';
 import { allConsumers } from '../delivery/plan/recipients.ts';
-import { skipRestart } from '../delivery/plan/restart-decision.ts';
-import {
-  type ConsumerProgress,
-  type DeliveryState,
-  formatWorkload,
-  isUnfinished,
-  type ReaderProgress,
-} from '../delivery/state.ts';
+import { type DeliveryState, formatWorkload } from '../delivery/state.ts';
 import { newestVersion } from '../holders/newest-value.ts';
 import { observeOperators } from '../holders/pending-passwords.ts';
 import { recipientsOfKeys } from '../holders/recipients.ts';
@@ -48,30 +40,15 @@ export async function withRestartsHeld<State extends Pick<DeliveryState, 'reader
   const found = await Promise.all(paths.map((each) => findHolds(context, each)));
   const holds = new Map(found.flat().map((each) => [each.workload, each]));
   if (holds.size === 0) return state;
-  const causeFor = (consumer: ConsumerProgress, by: ConsumerProgress['by']): SkipCause | undefined => {
-    const hold = consumer.by === by ? holds.get(formatWorkload(consumer)) : undefined;
+  return holdRestarts(context, state, (consumer) => {
+    const hold = holds.get(formatWorkload(consumer));
     if (hold === undefined) return undefined;
     const isVisible = context.permissions.allows(context.actor, 'read', {
       namespace: consumer.namespace,
       path: hold.path,
     });
     return { code: 'other-key-unapplied', key: isVisible ? hold.key : undefined };
-  };
-  const consumers = state.consumers.map((each): ConsumerProgress => {
-    const cause = causeFor(each, 'bot');
-    return cause === undefined ? each : { ...skipRestart(each, cause), by: 'nobody', outdated: true };
   });
-  // Reloader restarts a workload as soon as its Secret changes, so the sync has to wait instead.
-  const readers = state.readers.map((reader): ReaderProgress => {
-    const [cause] = state.consumers
-      .filter((each) => each.readers.includes(formatObjectName(reader)))
-      .flatMap((each) => causeFor(each, 'reloader') ?? []);
-    const refreshInterval = context.secretSync.externalSecret(reader)?.refreshInterval;
-    return cause === undefined || !isUnfinished(reader)
-      ? reader
-      : { ...reader, state: 'skipped', ...withClause({ code: 'sync-skipped', cause, refreshInterval }) };
-  });
-  return { ...state, readers, consumers };
 }
 
 /** A write whose response was lost counts as a new value of every key, but most likely changed only those it names. */

@@ -2,6 +2,7 @@
 
 import { clusterKind, type UnverifiableHolder, type ValueLocations } from '../../core/ports/other-holders.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
+import { readOrphans, wasSyncedFrom } from '../orphans/read.ts';
 import type { Holder } from '../verdict/inventory.ts';
 import type { PlanContext } from './plan/context.ts';
 import { type OtherHolder, unverifiableHolder } from './state.ts';
@@ -14,9 +15,10 @@ const maxHolders = 30;
  * an entry too. So an empty list means that there really are none.
  */
 export async function findOtherHolders(
-  { cluster, workloads, call }: Pick<PlanContext, 'cluster' | 'workloads' | 'call'>,
+  context: Pick<PlanContext, 'cluster' | 'workloads' | 'secretSync' | 'records' | 'vault' | 'call'>,
   locations: ValueLocations,
 ): Promise<readonly OtherHolder[]> {
+  const { cluster, workloads, call } = context;
   // After a longer outage, the caller's list of readers may be outdated, so recovering now wouldn't make up for it.
   if (cluster.health().isInterrupted) await cluster.reconnect();
   const {
@@ -29,7 +31,9 @@ export async function findOtherHolders(
     const reason: Reason = { code: 'cache-outdated', problem: cause ?? problem };
     return [unverifiableHolder({ kind: '', name: 'the cluster', reason })];
   }
-  const found = await workloads.otherHolders(locations, call);
+  const found = (
+    await Promise.all([findOrphanedHolders(context, locations), workloads.otherHolders(locations, call)])
+  ).flat();
   const { harmless = [], open = [] } = Object.groupBy(found, ({ reason }) =>
     reason.code === 'rerun-by-reloader' ? 'harmless' : 'open',
   );
@@ -40,6 +44,21 @@ export async function findOtherHolders(
       state: 'unaffected' as const,
     })),
   ]);
+}
+
+/** The workloads whose Secret was synced from one of the locations, and no longer is. */
+async function findOrphanedHolders(
+  context: Parameters<typeof findOtherHolders>[0],
+  locations: ValueLocations,
+): Promise<readonly UnverifiableHolder[]> {
+  const { paths = [], roles = [] } = locations;
+  if (paths.length + roles.length === 0) return [];
+  const { orphans, problem } = await readOrphans(context, context.call);
+  const holders = orphans
+    .filter(({ secret }) => wasSyncedFrom(secret, context.vault.identity, locations))
+    .map(({ workload: { kind, namespace, name }, reason }) => ({ kind, namespace, name, reason }));
+  if (problem === undefined) return holders;
+  return [...holders, { kind: '', name: 'other apps', reason: { code: 'orphans-unchecked', problem } }];
 }
 
 /** Whether the holder is a pod that the bot can't restart, but whose file the kubelet updates. */

@@ -4,7 +4,7 @@ import { isInterruption } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { MetadataChange, MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
-import type { Context, StepContext } from '../../engine/operation.ts';
+import type { StepContext } from '../../engine/operation.ts';
 import type { VersionChange } from '../../keys/metadata/changes.ts';
 import { parsedValuesPatch } from '../../keys/metadata/parsed-values.ts';
 import { pausedByRestorePatch } from '../../keys/metadata/restores.ts';
@@ -200,7 +200,7 @@ interface KeysToRecord {
 }
 
 async function findKeysToRecord(
-  context: Context,
+  context: StepContext<VersionState>,
   { progress: state, leaks, isComplete }: Delivered,
 ): Promise<KeysToRecord> {
   const { path, before, properties } = state;

@@ -174,6 +174,9 @@ export const otherHolderReasons = {
   'cluster-added': withParameters({ cluster: text }, ({ cluster }) => ({
     complete: `Chatelaine hasn’t checked cluster ${cluster}, because it was added to the configuration after the operation started`,
   })),
+  'orphans-unchecked': withParameters({ problem: text }, ({ problem }) => ({
+    complete: `Chatelaine couldn’t check for apps whose ExternalSecret is gone: ${problem}`,
+  })),
   'keys-unlisted': withParameters(
     { error: text },
     ({ error }) => `Chatelaine couldn’t check which Secrets receive the keys at this path: ${error}`,

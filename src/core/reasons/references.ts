@@ -67,6 +67,15 @@ export const referenceReasons = {
       it: `is waiting for ${key === undefined ? `Secret ${secret}, which doesn’t exist` : `${listSomeKeys([key])}, which Secret ${secret} lacks`}. ${target === undefined ? `No ExternalSecret makes that Secret. Add the ${key === undefined ? 'Secret' : 'key'}, or correct the workload in Git` : `Check why the ExternalSecret ${target} hasn’t created it`}`,
     }),
   ),
+  /** `target` is the ExternalSecret that made the Secret. With `isKept`, Kubernetes hasn't deleted the Secret. */
+  'secret-orphaned': withParameters(
+    { secret: text, target: text, isKept: z.literal(true).optional() },
+    ({ secret, target, isKept }) => ({
+      it: isKept
+        ? `uses Secret ${secret}, which ExternalSecret ${target} no longer syncs, so the Secret keeps its old values. Restore the ExternalSecret in Git, or give the workload another Secret`
+        : `uses Secret ${secret}, which ExternalSecret ${target} no longer syncs. The Secret has probably been deleted, so running pods keep their old values, and a new pod may not start. Restore the ExternalSecret in Git. If something else makes the Secret now, restart the workload yourself`,
+    }),
+  ),
   /** `kind` is the workload's. The pod may also have got the reference from an admission webhook. */
   'old-pod-stuck': withParameters(
     { secret: text, key: text.optional(), pod: text, kind: text },

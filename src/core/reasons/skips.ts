@@ -31,6 +31,10 @@ const causes = {
     ({ key = 'value of another key' }) =>
       `it would also get the new ${key}, which the server doesn’t have yet`,
   ),
+  'secret-orphaned': withParameters(
+    { secret: z.string() },
+    ({ secret }) => `it needs Secret ${secret}, whose ExternalSecret is gone. Restore that in Git first`,
+  ),
   'login-refused': 'the new value was refused',
   'login-unconfirmed': 'the server wasn’t seen to accept the new value',
   'earlier-cluster-failed': withParameters(

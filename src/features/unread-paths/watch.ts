@@ -23,6 +23,7 @@ import {
   type UnreadSurvey,
 } from './find.ts';
 import { lastReadersOf, type PathMemory, trackReaders, trimToRecord } from './last-readers.ts';
+import type { OrphanWatch } from './orphan-watch.ts';
 
 interface Options
   extends Pick<
@@ -30,6 +31,7 @@ interface Options
     'records' | 'freezes' | 'surface' | 'place' | 'weekly' | 'role' | 'clock' | 'log'
   > {
   readonly ports: View;
+  readonly orphans: Pick<OrphanWatch, 'recall'>;
   readonly passGate: PassGate;
   readonly isQuiet: () => boolean;
 }
@@ -88,6 +90,7 @@ export class UnreadWatch {
   async #load(source: UnreadSource): Promise<Map<VaultPath, PathMemory>> {
     const stored = await lastReadersOf(source).get(source.call);
     this.#stored = stored;
+    this.#options.orphans.recall(stored?.record ?? []);
     return new Map(stored?.record?.map((each) => [each.path, each]));
   }
 

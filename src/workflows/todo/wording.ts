@@ -16,6 +16,7 @@ import { isFutilePolicy } from './obstacles.ts';
 import { findPinnedVersion } from './pinned.ts';
 
 export function workLabel({ kind, isBeingChecked, unmet }: WorkItem): string {
+  if (unmet?.some(({ reason }) => reason.code === 'secret-orphaned')) return 'ExternalSecret gone';
   if (unmet?.every(({ keys, isStuck }) => isStuck && keys.length === 0)) return 'Secret missing';
   if (unmet?.every(({ reason }) => isGuessedGap(reason))) return 'key may be missing';
   return isBeingChecked ? 'being checked' : kindsOfWork[kind].label;

@@ -23,17 +23,23 @@ export type PlanContext = Pick<
   | 'worker'
   | 'view'
   | 'fleet'
+  | 'records'
 >;
 
+type RunningContext = Context & Pick<PlanContext, 'records'>;
+
 /** Lets a running operation plan. */
-export function planContextOf(context: Context, settings: PlanContext['settings']): PlanContext {
+export function planContextOf(context: RunningContext, settings: PlanContext['settings']): PlanContext {
   const { actor, secretSync, workloads, permissions, vault } = context;
   const secrets = secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount });
   return { ...context, settings, secrets };
 }
 
 /** For the searches that plan a delivery only to inspect it, so that its limits don't matter. */
-export function inspectionContextOf(context: Context, { syncMs, rolloutMs }: DeliveryState): PlanContext {
+export function inspectionContextOf(
+  context: RunningContext,
+  { syncMs, rolloutMs }: DeliveryState,
+): PlanContext {
   const limits = { syncSeconds: syncMs / 1000, rolloutSeconds: rolloutMs / 1000 };
   return planContextOf(context, {
     ...limits,

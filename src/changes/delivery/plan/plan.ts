@@ -4,9 +4,11 @@ import { isOutsideRequest } from '../../../core/names/locate.ts';
 import { formatObjectName, type QualifiedNamespace } from '../../../core/names/names.ts';
 import type { PolicyStatus } from '../../../core/ports/admission.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import type { WorkloadName } from '../../../core/ports/workloads.ts';
 import { type Reason, withClause } from '../../../core/reasons/reason.ts';
 import type { SkipCause } from '../../../core/reasons/skips.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
+import { type Orphan, readOrphans } from '../../orphans/read.ts';
 import { findOtherHolders, isMountOnly, uniqueHolders } from '../other-holders.ts';
 import { withTurnNotes } from '../pods/turns.ts';
 import {
@@ -20,6 +22,7 @@ import { findUnusedSecrets } from '../unused-secrets.ts';
 import { fetchPolicyStatuses, policyProblem } from './admission-policy.ts';
 import type { PlanContext } from './context.ts';
 import { planDatabaseUsers } from './database-usage.ts';
+import { holdRestarts } from './holds.ts';
 import { unloadedHolder } from './loading-clusters.ts';
 import type { Recipients } from './recipients.ts';
 import { maxRefreshDelayMs } from './refresh-delay.ts';
@@ -69,10 +72,11 @@ export async function previewDelivery(
   const { databases, updateBlockerOf, doubtAbout, unloaded = [] } = recipients;
   const readers = readersToSync(recipients, rules);
   const { consumers, others } = settlePossibleConsumers(recipients, rules);
-  const [policyStatusOf, unverifiable, unused] = await Promise.all([
+  const [policyStatusOf, unverifiable, unused, { orphans }] = await Promise.all([
     fetchPolicyStatuses(context, readers, consumers),
     recipients.holders ?? findOtherHolders(context, { ...recipients.locations, includesReloadedJobs: true }),
     findUnusedSecrets(context, readers, recipients.locations.secrets),
+    readOrphans(context, context.call),
   ]);
   const reasonToSkip = (reader: SyncedSecret): Reason | undefined => {
     if (!maySync(reader.namespace))
@@ -94,19 +98,36 @@ export async function previewDelivery(
     allowed: (namespace) => mayRestart(permissions, actor, namespace),
     policyStatusOf,
   });
-  return {
-    readers: readers.map((reader) =>
+  const syncs = readers.map(
+    (reader): ReaderProgress =>
       recipients.hasRefreshed?.(reader) === true
         ? { namespace: reader.namespace, name: reader.name, state: 'live' }
         : holdBackUnnamed(context, planReader(reader, reasonToSkip(reader), doubtAbout?.(reader))),
-    ),
+  );
+  const held = holdRestarts(context, { readers: syncs, consumers: planned }, (consumer) =>
+    missingSecretOf(orphans, consumer),
+  );
+  return {
+    readers: held.readers,
     databaseUsers,
-    consumers: await withTurnNotes(context, planned, locksOutOldPods === true || databaseUsers.length > 0),
+    consumers: await withTurnNotes(
+      context,
+      held.consumers,
+      locksOutOldPods === true || databaseUsers.length > 0,
+    ),
     ...(allOthers.length > 0 && { others: [...allOthers] }),
     ...planClusters(context, isPassword === true),
     ...(locksOutOldPods && { locksOutOldPods }),
     ...timeLimitsOf(context, isAccepted),
   };
+}
+
+/** Even `--restart` and an undo leave such a workload running, because its new pods couldn't start. */
+function missingSecretOf(orphans: readonly Orphan[], consumer: WorkloadName): SkipCause | undefined {
+  const found = orphans.find(
+    ({ secret, workload }) => !secret.isKept && formatWorkload(workload) === formatWorkload(consumer),
+  );
+  return found && { code: 'secret-orphaned', secret: found.secret.name };
 }
 
 function withRereadsAnswer(holder: OtherHolder, { rereads, mode, isOtherLogin }: DeliveryRules): OtherHolder {

@@ -11,6 +11,7 @@ import type { ReferenceIncident } from './incidents.ts';
 
 export function referenceCard(incident: ReferenceIncident): Card {
   const { secret, workload, reason, since, calmSince } = incident;
+  if (reason?.code === 'secret-orphaned') return orphanCard(incident);
   const keys = lackedKeys(reason);
   const lacking = keys.length > 0 ? listSomeKeys(keys) : `Secret ${secret}`;
   if (calmSince !== undefined)
@@ -26,6 +27,23 @@ export function referenceCard(incident: ReferenceIncident): Card {
       ['Waiting since ', { time: since }, '.'],
     ],
     actions,
+  };
+}
+
+function orphanCard({ secret, workload, reason, since, calmSince }: ReferenceIncident): Card {
+  if (calmSince !== undefined)
+    return {
+      state: 'info',
+      title: `${workload} is no longer missing an ExternalSecret`,
+      lines: [
+        `The ExternalSecret is back, something else makes Secret ${secret}, or the workload no longer uses it.`,
+      ],
+    };
+  return {
+    state: 'failure',
+    title: `${workload} has lost the ExternalSecret for Secret ${secret}`,
+    lines: [describeHolder({ name: workload, reason }), ['Gone since ', { time: since }, '.']],
+    actions: [{ label: 'To-do list', command: botCommand('secret todo') }],
   };
 }
 

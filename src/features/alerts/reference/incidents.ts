@@ -1,6 +1,7 @@
 /** The state machine for incidents about pods that are stuck on a reference, with one incident per Secret. */
 
 import { z } from 'zod';
+import type { Orphan } from '../../../changes/orphans/read.ts';
 import type { StuckReason } from '../../../changes/references/stuck.ts';
 import { namespaceOf } from '../../../core/names/names.ts';
 import { StoredReason } from '../../../core/reasons/reason.ts';
@@ -51,7 +52,7 @@ export interface ReferenceObservation {
   readonly stuck: readonly {
     readonly secret: string;
     readonly workload: string;
-    readonly reason: StuckReason;
+    readonly reason: StuckReason | Orphan['reason'];
     readonly since: number;
     readonly isRemoved: boolean | undefined;
     readonly wayBack?: WayBack | undefined;

@@ -1,6 +1,8 @@
 /** Observes which workloads have a pod that is stuck on a Secret, for one mount's alerts. */
 
 import { formatWorkload } from '../../../changes/delivery/state.ts';
+import { orphansOf } from '../../../changes/orphans/read.ts';
+import type { OrphanedSecret } from '../../../changes/orphans/record.ts';
 import { readKeyNames } from '../../../changes/references/key-names.ts';
 import {
   awaitedSecrets,
@@ -16,7 +18,7 @@ import { findLastWithKeys } from '../../../changes/way-back/read.ts';
 import type { Call } from '../../../core/async/call.ts';
 import { attempt, fallBackTo } from '../../../core/async/interruption.ts';
 import { locateName, noFocus } from '../../../core/names/locate.ts';
-import { namespaceOf } from '../../../core/names/names.ts';
+import { formatObjectName, namespaceOf } from '../../../core/names/names.ts';
 import type { Cluster } from '../../../core/ports/cluster.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
 import type { KeysAt, SyncedSecret } from '../../../core/ports/secret-sync.ts';
@@ -35,6 +37,8 @@ export type ReferenceSources = MountPorts &
   Pick<View, 'deployer' | 'secretSync'> & {
     readonly workloads: Pick<Workloads, 'unreadyWorkloads' | 'pods'>;
     readonly vault: Pick<Vault, 'versionKeys' | 'metadata'>;
+    /** Undefined until they have been read. */
+    readonly orphanedSecrets: () => readonly OrphanedSecret[] | undefined;
     /** Every mount, including this one. */
     readonly mounts: readonly MountPorts[];
   };
@@ -78,7 +82,8 @@ export async function observeReferences(
 ): Promise<ObservedReferences | undefined> {
   const { at, graceMs } = round;
   const { ready, unreachable = [] } = sources.cluster.health();
-  if (!ready) return undefined;
+  const orphaned = sources.orphanedSecrets();
+  if (!ready || orphaned === undefined) return undefined;
   const all = sources.workloads.unreadyWorkloads().map((workload) => {
     const name = formatWorkload(workload);
     return { name, workload, look: currentLook(previous?.looks.get(name), workload, at + graceMs) };
@@ -87,14 +92,40 @@ export async function observeReferences(
   const due = all.filter(({ look }) => look.dueAt <= at).toSorted((a, b) => a.look.dueAt - b.look.dueAt);
   for (const { name, workload } of due.slice(0, maxLooks))
     looks.set(name, await lookAt(sources, workload, round));
-  const suspects = new Set([...looks.values()].flatMap((each) => each.suspects));
+  const orphans = findOrphans(sources, orphaned);
+  const suspects = new Set([
+    ...orphans.map(({ secret }) => secret),
+    ...[...looks.values()].flatMap((each) => each.suspects),
+  ]);
   return {
     at,
     looks,
-    stuck: [...looks.values()].flatMap(({ stuck = [] }) => stuck),
+    // A missing ExternalSecret comes first, because it also explains a pod that waits for its Secret.
+    stuck: [
+      ...orphans.filter(({ since }) => at - since >= graceMs),
+      ...[...looks.values()].flatMap(({ stuck = [] }) => stuck),
+    ],
     mayBeStuck: (secret) =>
       suspects.has(secret) || unreachable.some((each) => each === locateName(noFocus, secret).cluster),
   };
+}
+
+/** Their pods may still be running, but the next ones would be stuck. */
+function findOrphans(
+  sources: ReferenceSources,
+  secrets: readonly OrphanedSecret[],
+): ReferenceObservation['stuck'] {
+  return secrets
+    .filter(({ isKept }) => !isKept)
+    .flatMap((secret) => orphansOf(sources, secret))
+    .map(({ secret, workload, reason }) => ({
+      secret: formatObjectName(secret),
+      workload: formatWorkload(workload),
+      reason,
+      since: secret.since,
+      isRemoved: undefined,
+      isFromGit: false,
+    }));
 }
 
 /** A new pod template gets a new grace period, in which a pod of the old one may still be stuck. */

@@ -79,14 +79,15 @@ function findLaterWrite(
 }
 
 async function findUseInCluster(
-  { cluster, secretSync, workloads }: ApplyContext,
+  context: ApplyContext,
   path: VaultPath,
   call: Call,
 ): Promise<PathUse | undefined> {
+  const { cluster, secretSync } = context;
   const [unreachable] = cluster.health().unreachable ?? [];
   if (unreachable !== undefined) return { code: 'cluster-unreachable', cluster: unreachable };
   if (!cluster.health().ready) return { code: 'cluster-unreachable' };
-  const others = await findOtherHolders({ cluster, workloads, call }, { secrets: [], paths: [path] });
+  const others = await findOtherHolders({ ...context, call }, { secrets: [], paths: [path] });
   const readers = secretSync.possibleReadersOf(path);
   if (readers.length > 0)
     return { code: 'external-secrets', names: readers.slice(0, maxNames).map(formatObjectName) };

@@ -25,6 +25,7 @@ test('an older release may ignore only these kinds of record', () => {
     'optional-incident-references',
     'optional-new-mounts',
     'optional-last-readers',
+    'optional-orphaned-secret',
     'optional-unapproved-merge',
     'optional-write',
   ]);

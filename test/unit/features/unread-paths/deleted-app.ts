@@ -53,6 +53,7 @@ export async function openDeletedApp({
       surface,
       weekly,
       passGate,
+      orphans: { recall: () => undefined },
       clock: { ...clock, now },
       isQuiet: () => false,
     }).check(call);

@@ -32,6 +32,7 @@ function open(state: object = waiting('shop', 'KEY'), secret = 'shop') {
     reviewed: [],
     earlier: [],
     later: [],
+    orphaned: [],
   };
   async function after(...minutes: number[]) {
     for (const each of minutes) {
@@ -39,7 +40,12 @@ function open(state: object = waiting('shop', 'KEY'), secret = 'shop') {
       const metadata = () => Promise.reject(fault('vault-denied'));
       const own = { cluster, secretSync: cluster, workloads: cluster, vault: { versionKeys, metadata } };
       const deployer = { reviewedSources: () => world.reviewed };
-      const sources = { ...own, deployer, mounts: [...world.earlier, own, ...world.later] };
+      const sources = {
+        ...own,
+        deployer,
+        orphanedSecrets: () => world.orphaned,
+        mounts: [...world.earlier, own, ...world.later],
+      };
       const alerted = world.state.incidents.map((each) => each.secret);
       world.seen = await observeReferences(sources, world.seen, {
         ...rules,
@@ -58,6 +64,30 @@ test('no pods are listed during the grace period', async () => {
   const { after, pods } = open();
   await after(0, 0.9);
   expect(pods).not.toHaveBeenCalled();
+});
+
+test.each([
+  [false, ['Deployment home/wiki has lost the ExternalSecret for Secret home/wiki']],
+  [true, []],
+])(
+  'a running app whose ExternalSecret is gone gets an alert, unless its Secret is kept (%s)',
+  async (isKept, titles) => {
+    const world = open({});
+    world.cluster.run(workload('home/wiki'));
+    world.orphaned = [{ namespace: 'home', name: 'wiki', reader: 'wiki', since: 0, isKept }];
+    expect(await world.after(0.9)).toEqual([]);
+    expect((await world.after(0.1)).map((each) => referenceCard(each).title)).toEqual(titles);
+  },
+);
+
+test('that alert ends when the ExternalSecret is back', async () => {
+  const world = open({});
+  world.cluster.run(workload('home/wiki'));
+  world.orphaned = [{ namespace: 'home', name: 'wiki', reader: 'wiki', since: 0, isKept: false }];
+  await world.after(1);
+  world.cluster.add(externalSecret('home/wiki', ['home/wiki']));
+  const [incident] = await world.after(1);
+  expect(referenceCard(incident).title).toBe('Deployment home/wiki is no longer missing an ExternalSecret');
 });
 
 test('a stuck pod gets one alert, also under a new leader', async () => {

@@ -1,0 +1,175 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { orphanedSecrets } from '../../../../src/changes/orphans/record.ts';
+import { OrphanWatch } from '../../../../src/features/unread-paths/orphan-watch.ts';
+import { externalSecret, workload } from '../../../support/fake-cluster.ts';
+import { fault } from '../../../support/fake-vault.ts';
+import { canary, clock, openHarness } from '../../../support/harness.ts';
+import { container, pod } from '../../../support/pods.ts';
+import { recordsIn } from '../../../support/records.ts';
+import { call } from '../first-values/new-app.ts';
+import { flat } from './deleted-app.ts';
+
+const lights = (more = {}) => externalSecret('home/lights', ['shared/bus'], more);
+
+/** Two apps share a token, and home/lights also has a second Secret. */
+async function openSharedToken({ secret = {}, app = {} } = {}) {
+  const harness = openHarness();
+  onTestFinished(() => harness.operations.close());
+  const { vault, cluster, leases, view: ports } = harness;
+  for (const path of ['shared/bus', 'home/lights-web'])
+    vault.put(path, { TOKEN: canary }, { 'chatelaine-locations': 'TOKEN=vault-only' }, 2);
+  cluster.add(externalSecret('hub/bus', ['shared/bus']));
+  cluster.add(externalSecret('home/lights-web', ['home/lights-web']));
+  cluster.add(lights(secret));
+  cluster.run(workload('hub/bus'));
+  for (const name of ['lights', 'lights-web']) cluster.run(workload('home/lights', app), name);
+  const records = recordsIn(leases);
+  let now = Date.now();
+  const newWatch = () => new OrphanWatch({ ports, records, clock: { ...clock, now: () => now } });
+  const watch = newWatch();
+  await watch.check(call);
+  return {
+    ...harness,
+    watch,
+    newWatch,
+    check() {
+      now += 60_000;
+      return watch.check(call);
+    },
+    now: () => now,
+    prune: () => cluster.external.delete('home/lights'),
+    stored: async () => (await records.of(orphanedSecrets).list(call)).map(({ record }) => record.name),
+    read: async (line: string) => flat(await harness.ask(line)),
+  };
+}
+
+async function openPruned(options = {}) {
+  const world = await openSharedToken(options);
+  world.prune();
+  await world.check();
+  return world;
+}
+
+const named = 'Deployment home/lights uses Secret lights, which ExternalSecret home/lights no longer syncs';
+
+test.each(['todo', 'status hub/bus', 'status home/lights', 'status home/lights-web'])(
+  '%s names the app whose ExternalSecret is gone',
+  async (line) => {
+    expect(await (await openPruned()).read(`secret ${line}`)).toContain(named);
+  },
+);
+
+test.each([{}, { isOrphan: true }])('a rotation of its shared token isn’t green (%o)', async (secret) => {
+  const { ask } = await openPruned({ secret });
+  const card = await ask('secret rotate hub/bus TOKEN');
+  expect(card.state).toBe('warning');
+  expect(flat(card)).toContain(named);
+});
+
+test('a rotation of another path is green', async () => {
+  const { ask, cluster } = await openPruned();
+  cluster.add(externalSecret('hub/web', ['home/lights-web']));
+  cluster.external.delete('home/lights-web');
+  cluster.run(workload('hub/web'));
+  expect((await ask('secret rotate hub/web TOKEN')).state).toBe('success');
+});
+
+test.each(['rotate home/lights-web TOKEN', 'sync home/lights-web --restart'])(
+  '%s doesn’t restart the app',
+  async (line) => {
+    const { ask, cluster } = await openPruned();
+    expect(flat(await ask(`secret ${line}`))).toContain(
+      'it needs Secret lights, whose ExternalSecret is gone',
+    );
+    expect(cluster.restarted).toEqual([]);
+  },
+);
+
+test('a Secret isn’t synced if Reloader would then restart the app', async () => {
+  const { ask, cluster } = await openPruned({ app: { restartedBy: { who: 'reloader' } } });
+  expect(flat(await ask('secret sync home/lights-web'))).toContain('whose ExternalSecret is gone');
+  expect(cluster.marks).toEqual([]);
+});
+
+test('an app whose Secret outlives the ExternalSecret is restarted', async () => {
+  const { ask, cluster } = await openPruned({ secret: { isOrphan: true } });
+  await ask('secret rotate home/lights-web TOKEN');
+  expect(cluster.restarted).toHaveLength(1);
+});
+
+test('an app that is removed with its secret leaves no record', async () => {
+  const { prune, cluster, check, stored } = await openSharedToken();
+  prune();
+  cluster.workloads.splice(-2);
+  await check();
+  expect(await stored()).toEqual([]);
+});
+
+test('an ExternalSecret that never synced leaves no record', async () => {
+  expect(await (await openPruned({ secret: { refreshTime: undefined } })).stored()).toEqual([]);
+});
+
+test.each([
+  ['the ExternalSecret is restored', ({ cluster }) => cluster.add(lights())],
+  ['the app is removed', ({ cluster }) => cluster.workloads.splice(-2)],
+])('the item ends at once when %s, and the record at the next check', async (_when, repair) => {
+  const world = await openPruned();
+  repair(world);
+  expect(await world.read('secret todo')).not.toContain(named);
+  await world.check();
+  expect(await world.stored()).toEqual([]);
+});
+
+const references = [{ secret: 'lights', readAt: 'container-start' }];
+
+const newPod = (createdAt: number, more = {}) =>
+  pod({ createdAt, containers: [container({ references, ...more })] });
+
+test.each([
+  ['has started', (now) => [newPod(now + 1)], []],
+  ['can’t start', (now) => [newPod(now + 1, { runningSince: undefined })], ['lights']],
+  ['runs next to an old one', (now) => [newPod(now + 1), newPod(0)], ['lights']],
+])(
+  'only a replaced app shows that something else makes the Secret: a new pod %s',
+  async (_what, pods, left) => {
+    const { cluster, check, stored, now } = await openPruned();
+    const all = pods(now());
+    cluster.pods = async () => all;
+    await check();
+    expect(await stored()).toEqual(left);
+  },
+);
+
+test('a new leader notices a prune that no pod saw', async () => {
+  const { prune, newWatch, stored } = await openSharedToken();
+  prune();
+  const watch = newWatch();
+  watch.recall([
+    { path: 'shared/bus', readers: [{ namespace: 'home', name: 'lights', targetSecret: 'lights' }] },
+  ]);
+  await watch.check(call);
+  expect(await stored()).toEqual(['lights']);
+});
+
+test('a prune is recorded after the API server has refused the first attempt', async () => {
+  const { prune, leases, check, stored } = await openSharedToken();
+  prune();
+  const { create } = leases;
+  leases.create = () => Promise.reject(fault('kubernetes-unreachable'));
+  await expect(check()).rejects.toThrow();
+  leases.create = create;
+  await check();
+  expect(await stored()).toEqual(['lights']);
+});
+
+test('status isn’t green if the records can’t be read', async () => {
+  const { leases, read } = await openSharedToken();
+  const list = leases.list.bind(leases);
+  leases.list = (label, ...more) =>
+    label.value === orphanedSecrets.name
+      ? Promise.reject(fault('kubernetes-unreachable'))
+      : list(label, ...more);
+  expect(await read('secret status hub/bus')).toContain(
+    'couldn’t check for apps whose ExternalSecret is gone',
+  );
+});

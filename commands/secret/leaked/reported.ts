@@ -4,7 +4,8 @@ import { readMetadataIfAny } from '../../../src/changes/holders/read-path.ts';
 import { mapConcurrently } from '../../../src/core/async/map-concurrently.ts';
 import { fallBackOn } from '../../../src/core/errors.ts';
 import { closeByPerson } from '../../../src/core/evidence.ts';
-import { type KeyName, namespaceOf } from '../../../src/core/names/names.ts';
+import { isNameOf } from '../../../src/core/names/locate.ts';
+import { formatObjectName, type KeyName, namespaceOf } from '../../../src/core/names/names.ts';
 import type { PlanStep } from '../../../src/core/plan.ts';
 import { otherVaultName, shownVaultName } from '../../../src/core/ports/fleet.ts';
 import { credentialsPath } from '../../../src/core/ports/vault.ts';
@@ -153,8 +154,9 @@ async function findInPath(
   if (stored === undefined) return [];
   const open = openLeaksIn(memory, path);
   const current = previewHistory(stored, openLeaksPatch(stored, open));
+  const readers = secretSync.readersOf(path).filter((each) => isNameOf(target, formatObjectName(each)));
   const namedAmong = (all: readonly KeyName[]): LeakScope['keys'] =>
-    keys && resolveLeakedKeys(mount, path, keys, all);
+    keys && resolveLeakedKeys(mount, { path, readers }, keys, all);
   const only = namedAmong(reportedKeys(current));
   const record = orphaned.find((each) => each.record.path === path)?.record;
   const leftover = record && findLeftoverReport(record, current);

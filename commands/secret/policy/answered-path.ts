@@ -7,8 +7,9 @@ import { type Secret, singlePath } from '../../../src/engine/permissions/visible
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { findSecretToChange } from '../../../src/keys/selection/choose-path.ts';
 import { existingKeys } from '../../../src/keys/selection/existing.ts';
+import { findVaultKeys } from '../../../src/keys/selection/key-names.ts';
 import { hasKey } from '../../../src/keys/selection/nested.ts';
-import { findVaultKey, keysNamedByReaders, keysUsedByTemplates } from '../../../src/keys/selection/select.ts';
+import { keysNamedByReaders, keysUsedByTemplates } from '../../../src/keys/selection/select.ts';
 
 export interface AnswerTarget {
   readonly target: string;
@@ -50,7 +51,7 @@ async function areKeys(
   const others = words.filter(
     (word) =>
       !named.includes(word) &&
-      findVaultKey(target, word) === undefined &&
+      findVaultKeys(target, word).length === 0 &&
       !target.templateKeys?.includes(word),
   );
   if (others.length === 0) return true;

@@ -3,8 +3,8 @@
 import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { locateName, noFocus } from '../../../src/core/names/locate.ts';
-import { lowerCase } from '../../../src/core/names/names.ts';
 import { listInProse, plural } from '../../../src/core/text.ts';
+import { everySpelling, matchName, type Nameable } from '../../../src/engine/permissions/secret-names.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { ProposalRecord } from '../../../src/workflows/proposals/proposal.ts';
 import {
@@ -34,7 +34,11 @@ function wouldCreate({ progress, object, path }: ProposalRecord, typed: string):
   const { change, target, secret, where } = progress;
   const [asked, own] = [locateName(noFocus, typed), locateName(noFocus, target)];
   if (change !== 'new' || (asked.cluster ?? own.cluster) !== own.cluster) return false;
-  const objects = [object.name, secret ?? []].flat().flatMap((name) => [name, `${object.namespace}/${name}`]);
-  const paths = path && where ? [path, where, `${where.slice(0, -path.length)}data/${path}`] : [];
-  return [own.name, ...objects, ...paths].some((name) => lowerCase(name) === asked.name);
+  const nameable: Nameable = {
+    secret: { ...object, targetSecret: secret ?? object.name },
+    mount: where?.slice(0, -`/${path}`.length) ?? '',
+    paths: () => (path ? [path] : []),
+    workloads: () => [],
+  };
+  return matchName([nameable], asked.name, everySpelling).length > 0;
 }

@@ -6,7 +6,7 @@ import { type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { PlanAction, PlanStep } from '../../core/plan.ts';
 import type { View } from '../../engine/operation.ts';
-import { notInMount } from '../../engine/permissions/visible-secrets.ts';
+import { notInMount } from '../../engine/permissions/name-errors.ts';
 import { mountViews } from '../../engine/views.ts';
 import { worksWithOwnLogin } from '../../interfaces/terminal/own-login.ts';
 import { findUnmanagedSecrets } from '../../keys/catalog/unmanaged-secrets.ts';

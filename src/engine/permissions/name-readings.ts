@@ -1,15 +1,13 @@
-/**
- * Resolves any name from the manifests: that of an ExternalSecret, its Secret, a workload or a Vault path. Only what the
- * actor may read counts, so no reading reveals a name.
- */
+/** Works out what a word can mean in any Vault mount. Only what the actor may read counts, so no reading reveals a name. */
 
 import type { NameForm } from '../../core/errors.ts';
 import { formatPlainName, locate, locateName, noFocus, qualifiedName } from '../../core/names/locate.ts';
-import { type Actor, formatObjectName, lowerCase, type ObjectName } from '../../core/names/names.ts';
+import { type Actor, type ClusterName, formatObjectName, lowerCase } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { credentialsPath } from '../../core/ports/vault.ts';
 import { visibleNamespaces } from './permissions.ts';
-import { pathsOf, secretsIn } from './visible-secrets.ts';
+import { everySpelling, matchName, type Nameable, type NameMatch, type Order } from './secret-names.ts';
+import { nameableOf, pathsOf, secretsIn } from './visible-secrets.ts';
 
 type MountView = Parameters<typeof secretsIn>[0];
 
@@ -28,27 +26,55 @@ interface Match extends Pick<NameReading, 'name' | 'kind'> {
   readonly values: readonly string[];
 }
 
-/** Leaves out a reading that is part of another, so that several results are unrelated. */
+interface Candidate extends Nameable {
+  readonly secret: SyncedSecret;
+  readonly view: MountView;
+}
+
+export type SecretMatch = NameMatch<Candidate>;
+
+export interface NameSearch {
+  readonly cluster: ClusterName | undefined;
+  readonly candidates: readonly Candidate[];
+  readonly matches: readonly SecretMatch[];
+}
+
+export function searchName(
+  views: readonly MountView[],
+  actor: Actor,
+  typed: string,
+  order: Order,
+): NameSearch {
+  const { cluster, name } = locateName(noFocus, lowerCase(typed));
+  const candidates = views.flatMap((view) =>
+    secretsIn(view, actor)
+      .all()
+      .filter((secret) => cluster === undefined || locate(noFocus, secret).cluster === cluster)
+      .map((secret): Candidate => {
+        const nameable = nameableOf({ workloads: view.workloads, mount: view.vault.mount }, secret);
+        const workloads: Nameable['workloads'] = () =>
+          nameable
+            .workloads()
+            .filter(({ namespace }) => visibleNamespaces(view.permissions, actor)(namespace));
+        return { ...nameable, workloads, view };
+      }),
+  );
+  return { cluster, candidates, matches: matchName(candidates, name, order) };
+}
+
 export function readingsOf(
   views: readonly MountView[],
   actor: Actor,
   typed: string,
   form: NameForm,
 ): readonly NameReading[] {
-  const { cluster, name } = locateName(noFocus, lowerCase(typed));
-  const candidates = views.flatMap((view) =>
-    secretsIn(view, actor)
-      .all()
-      .filter((secret) => cluster === undefined || locate(noFocus, secret).cluster === cluster)
-      .map((secret) => ({
-        secret,
-        found: [
-          ...matchObjects(view, actor, secret, { word: name, form }),
-          ...matchPaths(view.vault.mount, secret, { word: name, form }),
-        ],
-      })),
-  );
-  const matches = withClusterChoices(candidates);
+  return readingsIn(searchName(views, actor, typed, everySpelling), form);
+}
+
+/** Leaves out a reading that is part of another, so that several results are unrelated. */
+export function readingsIn(search: NameSearch, form: NameForm): readonly NameReading[] {
+  const { cluster } = search;
+  const matches = withClusterChoices(search, form);
   const all = [...Map.groupBy(matches, (each) => each.name)].map(
     ([fullName, same]): NameReading => ({
       name: qualifiedName({ cluster, name: fullName }),
@@ -60,29 +86,22 @@ export function readingsOf(
   return all.filter((each) => !all.some((other) => isPartOf(each, other)));
 }
 
-interface Candidate {
-  readonly secret: SyncedSecret;
-  readonly found: readonly Match[];
-}
-
 /**
  * A secret's name means its namesakes in all clusters. If the word only fits some of them, as the name of a workload may,
  * each of those is a reading too.
  */
-function withClusterChoices(candidates: readonly Candidate[]): readonly Match[] {
-  const matched = candidates.filter(({ found }) => found.length > 0);
-  const fullNames = new Set(matched.map(({ secret }) => formatObjectName(secret)));
+function withClusterChoices({ candidates, matches }: NameSearch, form: NameForm): readonly Match[] {
+  const fullNames = new Set(matches.map(({ of }) => formatObjectName(of.secret)));
   const hasOtherNamesake = (name: string): boolean =>
     candidates.some(
       ({ secret }) => formatPlainName(secret) === name && !fullNames.has(formatObjectName(secret)),
     );
-  return matched.flatMap(({ secret, found }) =>
-    found.flatMap((each) =>
-      each.kind === 'secret' && hasOtherNamesake(each.name)
-        ? [each, { ...each, name: formatObjectName(secret) }]
-        : each,
-    ),
-  );
+  return matches.flatMap((match) => {
+    const each = meaningOf(match, form);
+    return each.kind === 'secret' && hasOtherNamesake(each.name)
+      ? [each, { ...each, name: formatObjectName(match.of.secret) }]
+      : each;
+  });
 }
 
 /** The widest first. */
@@ -94,44 +113,15 @@ function isPartOf(part: NameReading, whole: NameReading): boolean {
   return [...part[members]].every((each) => whole[members].has(each));
 }
 
-interface Search {
-  readonly word: string;
-  readonly form: NameForm;
-}
-
 /** Only a scope can be a workload. For any other form, a workload stands for each of its secrets. */
-function matchObjects(
-  { workloads, permissions, vault }: MountView,
-  actor: Actor,
-  secret: SyncedSecret,
-  { word, form }: Search,
-): readonly Match[] {
-  const isNamed = (object: ObjectName): boolean => word === object.name || word === formatPlainName(object);
-  const users = workloads
-    .workloadsUsing(secret.namespace, secret.targetSecret)
-    .filter((each) => isNamed(each) && visibleNamespaces(permissions, actor)(each.namespace));
-  const isOwnName = isNamed(secret) || isNamed({ namespace: secret.namespace, name: secret.targetSecret });
-  if (!isOwnName && users.length === 0) return [];
+function meaningOf({ of: { secret, mount }, path, workload }: SecretMatch, form: NameForm): Match {
   const name = formatPlainName(secret);
-  const own: Match = { name, kind: 'secret', secret: name, values: valuesOf(vault.mount, secret) };
-  if (form !== 'scope') return [own];
-  return [
-    ...(isOwnName ? [own] : []),
-    ...users.map((each): Match => ({ ...own, name: formatPlainName(each), kind: 'workload' })),
-  ];
-}
-
-function matchPaths(mount: string, secret: SyncedSecret, { word, form }: Search): readonly Match[] {
-  const prefixes = ['', 'data/', `${mount}/`, `${mount}/data/`];
-  const reader = formatPlainName(secret);
-  return pathsOf(secret)
-    .filter((path) => prefixes.some((prefix) => lowerCase(`${prefix}${path}`) === word))
-    .map((path): Match => {
-      const value = `${mount}/${path}`;
-      if (form === 'manifest')
-        return { name: reader, kind: 'secret', secret: reader, values: valuesOf(mount, secret) };
-      return { name: form === 'freeze' ? path : value, kind: 'path', secret: reader, values: [value] };
-    });
+  if (path !== undefined && form !== 'manifest') {
+    const value = `${mount}/${path}`;
+    return { name: form === 'freeze' ? path : value, kind: 'path', secret: name, values: [value] };
+  }
+  const own: Match = { name, kind: 'secret', secret: name, values: valuesOf(mount, secret) };
+  return workload && form === 'scope' ? { ...own, name: formatPlainName(workload), kind: 'workload' } : own;
 }
 
 function valuesOf(mount: string, secret: SyncedSecret): readonly string[] {

@@ -1,34 +1,25 @@
 /** Finds secrets by name, among those that the actor has permission to use. */
 
 import { say, suggest } from '../../core/cards/message.ts';
-import { closestMatch } from '../../core/closest-match.ts';
-import { adviceOf, amendError, ChatelaineError, errorBeforeChange, isKnownError } from '../../core/errors.ts';
-import {
-  formatPlainName,
-  type LocatedName,
-  locate,
-  locateName,
-  noFocus,
-  qualifiedName,
-} from '../../core/names/locate.ts';
+import { ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
+import { formatPlainName, locate, locateName, noFocus, qualifiedName } from '../../core/names/locate.ts';
 import {
   type Actor,
   byName,
   formatObjectName,
   type KeyName,
   lowerCase,
-  type ObjectName,
-  QualifiedNamespace,
-  ResourceName,
-  VaultPath,
+  type QualifiedNamespace,
+  type VaultPath,
 } from '../../core/names/names.ts';
 import type { SecretRead, SecretSync, SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { credentialsPath, type DynamicRole, newUserPath, type StaticRole } from '../../core/ports/vault.ts';
 import type { Workload, Workloads } from '../../core/ports/workloads.ts';
-import { quote } from '../../core/sanitize.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
+import { missingSecretError, parseFullName, sameNameError } from './name-errors.ts';
 import type { Permission, Permissions } from './permissions.ts';
 import { namesakesOf, oneSecretOf } from './same-name.ts';
+import { matchName, type Nameable, secretFirst } from './secret-names.ts';
 import { explainUnsupportedKeys } from './unsupported-paths.ts';
 
 export interface SecretsOptions {
@@ -44,15 +35,11 @@ export interface SecretsOptions {
  */
 export interface Secrets {
   /**
-   * Finds a secret by one of:
-   * - `namespace/name`
-   * - a name that is unique among the secrets that the actor may read
-   * - its Vault path including the mount (`kv/media/jellyfin`)
-   * - the name of the Kubernetes Secret that it creates, as shown in pods and events
+   * Finds a secret by a name in the order `secretFirst`. The dispatcher resolves any other name that a user types.
    *
    * If the ExternalSecret reads several paths, `keys` selects among them. If that is ambiguous, `paths` has all
    * candidates, unless `path` names one of them. Throws no-such-secret, ambiguous-secret (with candidates),
-   * not-permitted. The dispatcher resolves any other name that a user types (name-readings.ts).
+   * not-permitted.
    */
   find(target: string, permission: Permission, keys?: readonly KeyName[], path?: VaultPath): Secret;
   /** Like `find`, but checks the permission only for the namespace. The caller must check it for the path it uses. */
@@ -101,8 +88,8 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
   const { actor, workloads, permissions } = options;
   const visible = (): readonly SyncedSecret[] => findVisible(options);
   const identify: Secrets['identify'] = (target, permission, keys = []) => {
-    const typed = typedName(target);
-    const found = findInClusters(options, typed, permission, visible());
+    const typed = locateName(noFocus, target);
+    const found = findInClusters(options, target, permission);
     permissions.require(actor, permission, { namespace: found.namespace });
     // The name includes a cluster only if the user typed one. It appears in suggested commands, which must apply to
     // the same clusters as the user's command.
@@ -137,17 +124,6 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
     },
     consumersOf: (readers) => readers.flatMap((reader) => consumersOf(workloads, reader)),
   };
-}
-
-interface TypedName extends LocatedName {
-  /** The name with its cluster. */
-  readonly target: string;
-  /** As the user typed it, which may be with a mount. */
-  readonly word: string;
-}
-
-function typedName(target: string): TypedName {
-  return { ...locateName(noFocus, target), target, word: target };
 }
 
 interface VisibleByActor {
@@ -207,218 +183,63 @@ export function pathsOf(secret: SyncedSecret): readonly VaultPath[] {
  * that name in all clusters where the actor has the permission. If they read different values, this throws
  * ambiguous-secret.
  */
-function findInClusters(
-  options: SecretsOptions,
-  typed: TypedName,
-  permission: Permission,
-  visible: readonly SyncedSecret[],
-): SyncedSecret {
+function findInClusters(options: SecretsOptions, target: string, permission: Permission): SyncedSecret {
   const { secretSync, permissions, actor } = options;
-  const { cluster } = typed;
-  if (cluster !== undefined)
-    return findByName(
-      options,
-      typed,
-      permission,
-      visible.filter((each) => locate(noFocus, each).cluster === cluster),
-    );
-  const found = findByName(options, typed, permission, visible);
+  const found = findByFullName(options, target, permission) ?? findByName(options, target, permission);
+  if (locateName(noFocus, target).cluster !== undefined) return found;
   const isAllowed = ({ namespace }: SyncedSecret): boolean =>
     permissions.allows(actor, permission, { namespace });
   return oneSecretOf(namesakesOf(secretSync, found).filter(isAllowed)) ?? found;
 }
 
-function findByName(
-  options: SecretsOptions,
-  typed: TypedName,
-  permission: Permission,
-  visible: readonly SyncedSecret[],
-): SyncedSecret {
-  const prefix = `${options.mount}/`;
-  const { cluster, name } = typed;
-  if (!name.includes('/')) return findByShortName(typed, visible);
-  if (!name.startsWith(prefix) || visible.some((each) => formatPlainName(each) === name))
-    return findByFullName(options, typed, permission, visible);
-  const path = name.slice(prefix.length);
-  const readers = visible.filter((each) => pathsOf(each).some((read) => lowerCase(read) === path));
-  const namedPath = readers.flatMap(pathsOf).find((read) => lowerCase(read) === path);
-  // If several ExternalSecrets read the path, prefer the one with the same name as the path.
-  const found = readers.find((each) => formatPlainName(each) === path) ?? onlyOne(typed, readers, namedPath);
-  const withoutMount = { ...typedName(qualifiedName({ cluster, name: path })), word: typed.word };
-  return found ?? findByName(options, withoutMount, permission, visible);
-}
-
-/** Returns the only match, or undefined if there is none. Throws ambiguous-secret if there are several. */
-function onlyOne(
-  { cluster, target }: TypedName,
-  found: readonly SyncedSecret[],
-  namedPath?: VaultPath,
-): SyncedSecret | undefined {
-  const candidates = [...new Set(found.map(formatPlainName))].map((name) => qualifiedName({ cluster, name }));
-  if (candidates.length < 2) return found[0];
-  throw errorBeforeChange({
-    code: 'ambiguous-secret',
-    activity: `looking for ${quote(target)}`,
-    problem: `${candidates.length} secrets have that name (${candidates.join(', ')})`,
-    next: 'Specify the namespace too.',
-    candidates,
-    namedPath,
-    argument: 'target',
-  });
-}
-
+/** Stored names are full names, so this needs no search. It also finds a secret that the actor may change, but not read. */
 function findByFullName(
-  options: SecretsOptions,
-  { cluster, name, target, word }: TypedName,
+  { actor, secretSync, permissions }: SecretsOptions,
+  target: string,
   permission: Permission,
-  visible: readonly SyncedSecret[],
-): SyncedSecret {
-  const { actor, secretSync, permissions } = options;
+): SyncedSecret | undefined {
   const objectName = parseFullName(target);
-  if (objectName === undefined) throw invalidTarget(word);
-  const makes = (each: SyncedSecret): boolean =>
-    locate(noFocus, each).namespace === locate(noFocus, objectName).namespace &&
-    each.targetSecret === objectName.name;
-  try {
-    // Check the permission first, so that the error doesn't reveal what is in the namespace.
-    permissions.require(actor, permission, { namespace: objectName.namespace });
-  } catch (error) {
-    const isVisible = visible.some((each) => formatPlainName(each) === name || makes(each));
-    if (isVisible || !isKnownError(error, 'not-permitted')) throw error;
-    const next = say`To see your secrets, run ${suggest('secret list')}. ${adviceOf(error)}`;
-    throw amendError(error, { ...miss(word), next });
-  }
-  const named = secretSync.externalSecret(objectName);
-  // For a name without a cluster, consider only the ExternalSecrets in which the actor has this permission or `read`.
-  // Threat: the name reveals what exists in a cluster that the actor's grants don't cover.
-  const mayKnow = (each: ObjectName): boolean =>
-    [permission, 'read' as const].some((may) =>
-      permissions.allows(actor, may, { namespace: each.namespace }),
-    );
-  const found =
-    (named && cluster === undefined ? namesakesOf(secretSync, named).find(mayKnow) : named) ??
-    visible.find(makes);
-  if (found !== undefined) return found;
-  const owner = secretSync.secretOwners(objectName.namespace, objectName.name).find(mayKnow);
-  if (owner !== undefined) throw notInMount(target, secretSync, owner);
-  throw noSuchSecret(word, similarNames(options, objectName));
-}
-
-function parseFullName(target: string): ObjectName | undefined {
-  const [first = '', second = '', ...more] = target.split('/');
-  const namespace = QualifiedNamespace.safeParse(first);
-  const name = ResourceName.safeParse(second);
-  if (!namespace.success || !name.success || more.length > 0) return undefined;
-  return { namespace: namespace.data, name: name.data };
-}
-
-export function describeMissingStore({
-  kind,
-  name,
-}: {
-  readonly kind: string;
-  readonly name?: string;
-}): string {
-  return `names ${name ? `the ${kind} ${quote(name)}, which` : `a ${kind} that`} doesn’t exist`;
-}
-
-export const missingStoreAdvice = 'Correct the name and the kind in its secretStoreRef, or create the store';
-
-/** Says why the ExternalSecret `owner` isn't among those of the mount. */
-export function notInMount(target: string, secretSync: SecretSync, owner: ObjectName): ChatelaineError {
-  const other = secretSync
-    .otherExternalSecrets()
-    .find((each) => formatObjectName(each) === formatObjectName(owner));
-  const store = other?.store.name ? `${other.store.kind} ${quote(other.store.name)}` : undefined;
-  const exact: Partial<Record<string, Pick<ChatelaineError, 'problem' | 'next'>>> = {
-    'store-missing': {
-      problem: `that ExternalSecret ${other && describeMissingStore(other.store)}`,
-      next: `${missingStoreAdvice}.`,
-    },
-    'kv-v1': {
-      problem: `that ExternalSecret’s ${store} uses KV v1, where a write replaces every key and keeps no old version`,
-      next: 'Chatelaine requires KV v2. Move the secret to a KV v2 mount.',
-    },
-  };
-  const words = exact[other?.reason ?? ''] ?? {
-    problem: 'that ExternalSecret doesn’t read from a Vault mount that you can manage with Chatelaine',
-    next: `${store ? `Check that the ${store} is the right store. ` : ''}Compare its store’s provider, URL, Vault namespace and mount with \`vault\` and \`vaults\` in the configuration.`,
-  };
-  return new ChatelaineError({
-    code: 'no-such-secret',
-    activity: `looking for ${quote(target)}`,
-    state: 'Nothing was changed.',
-    ...words,
-  });
-}
-
-/** The same for a secret that is hidden and one that doesn't exist. */
-function miss(word: string): Pick<ChatelaineError, 'problem' | 'unknownNames'> {
-  return {
-    problem: 'there is no secret with that name, or you don’t have access to it',
-    unknownNames: { words: [word], form: 'secret' },
-  };
-}
-
-function invalidTarget(target: string): ChatelaineError {
-  return errorBeforeChange({
-    code: 'bad-argument',
-    activity: `looking for ${quote(target)}`,
-    ...miss(target),
-    // It may be the name of a Vault path.
-    ...(!VaultPath.safeParse(target).success && { problem: `${quote(target)} is not a valid name` }),
-    next: 'Specify a secret as `media/jellyfin`, or as `jellyfin` if the name is unique.',
-  });
-}
-
-function noSuchSecret(target: string, similarNames: readonly string[]): ChatelaineError {
-  const shown = similarNames.slice(0, 5).join(', ');
-  return new ChatelaineError({
-    code: 'no-such-secret',
-    activity: `looking for ${quote(target)}`,
-    ...miss(target),
-    state: 'Nothing was changed.',
-    next:
-      similarNames.length === 0
-        ? say`To see all secrets, run ${suggest('secret list')}.`
-        : `Did you mean ${shown}?`,
-    ...(similarNames.length === 0 ? {} : { candidates: similarNames }),
-  });
-}
-
-/** Secrets of the same name in other namespaces, or else the most similar name. */
-function similarNames(
-  { secretSync, permissions, actor }: SecretsOptions,
-  name: ObjectName,
-): readonly string[] {
-  const visible = secretSync.externalSecrets().filter((each) => canRead(permissions, actor, each));
-  const same = visible.filter((each) => each.name === name.name).map(formatObjectName);
-  return same.length > 0 ? same : closestMatches(formatObjectName(name), visible.map(formatObjectName));
-}
-
-function closestMatches(typed: string, names: readonly string[]): readonly string[] {
-  const likely = closestMatch(typed, names);
-  return likely === undefined ? [] : [likely];
-}
-
-function findByShortName(typed: TypedName, visible: readonly SyncedSecret[]): SyncedSecret {
-  const { name, word } = typed;
-  if (!ResourceName.safeParse(name).success) throw invalidTarget(word);
-  const named = visible.filter((each) => each.name === name);
-  const found = onlyOne(
-    typed,
-    named.length > 0 ? named : visible.filter((each) => each.targetSecret === name),
+  const named = objectName && secretSync.externalSecret(objectName);
+  if (named === undefined) return undefined;
+  // Threat: the name reveals what exists in a namespace or a cluster that the actor's grants don't cover.
+  return (locateName(noFocus, target).cluster === undefined ? namesakesOf(secretSync, named) : [named]).find(
+    (each) =>
+      permissions.allows(actor, permission, { namespace: each.namespace }) ||
+      canRead(permissions, actor, each),
   );
-  if (found === undefined) {
-    const like = visible.filter((each) => each.name.includes(name)).map(formatObjectName);
-    const likely = closestMatch(
-      name,
-      visible.map((each) => each.name),
-    );
-    const spelled = visible.filter((each) => each.name === likely).map(formatObjectName);
-    throw noSuchSecret(word, like.length > 0 ? like.toSorted() : spelled.toSorted());
-  }
-  return found;
+}
+
+function findByName(options: SecretsOptions, target: string, permission: Permission): SyncedSecret {
+  const { cluster, name } = locateName(noFocus, target);
+  const visible = findVisible(options).filter(
+    (each) => cluster === undefined || locate(noFocus, each).cluster === cluster,
+  );
+  const matches = matchName(
+    visible.map((each) => nameableOf(options, each)),
+    name,
+    secretFirst,
+  );
+  // If several ExternalSecrets read the path, prefer the one with the same name as the path.
+  const namesake = matches.find(({ of, path }) => path && formatPlainName(of.secret) === lowerCase(path));
+  const [first] = matches;
+  if (first === undefined) throw missingSecretError({ ...options, visible }, target, permission);
+  const names = new Set(
+    matches.map(({ of }) => qualifiedName({ cluster, name: formatPlainName(of.secret) })),
+  );
+  if (namesake === undefined && names.size > 1) throw sameNameError(target, [...names], first.path);
+  return (namesake ?? first).of.secret;
+}
+
+export function nameableOf(
+  { workloads, mount }: Pick<SecretsOptions, 'workloads' | 'mount'>,
+  secret: SyncedSecret,
+): Nameable & { readonly secret: SyncedSecret } {
+  return {
+    secret,
+    mount,
+    paths: () => pathsOf(secret),
+    workloads: () => workloads.workloadsUsing(secret.namespace, secret.targetSecret),
+  };
 }
 
 /**

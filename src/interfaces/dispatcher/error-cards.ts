@@ -127,9 +127,10 @@ function choiceOf(
   { code, argument, namedPath, unknownNames }: ChatelaineError,
 ): ((choice: string) => RawArguments) | undefined {
   const [word] = unknownNames?.words ?? [];
-  if (code === 'ambiguous-secret' && word !== undefined) return (choice) => withName(request, word, choice);
-  if (argument !== 'path' && argument !== 'target') return undefined;
-  return (choice) => ({ ...(namedPath && { path: namedPath }), ...request.rawArgs, [argument]: choice });
+  if (argument === 'path' || argument === 'target')
+    return (choice) => ({ ...(namedPath && { path: namedPath }), ...request.rawArgs, [argument]: choice });
+  if (code !== 'ambiguous-secret' || word === undefined) return undefined;
+  return (choice) => withName(request, word, choice);
 }
 
 /** A message shows no more buttons than this. */

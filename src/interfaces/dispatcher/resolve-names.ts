@@ -1,18 +1,20 @@
 /**
  * Lets every command take any name from the manifests. A command first takes a word as it is, which may also be a
- * certificate, a namespace or a deleted secret. Only a word that means nothing to it is resolved, so that no name changes
+ * certificate, a namespace or a deleted secret. Only a word that it can't decide is resolved, so that no name changes
  * its meaning.
  */
 
-import { errorBeforeChange, isKnownError, type UnknownNames } from '../../core/errors.ts';
-import { locate, locateName, noFocus } from '../../core/names/locate.ts';
+import { errorBeforeChange, isKnownError, type NameForm, type UnknownNames } from '../../core/errors.ts';
+import { formatPlainName, locate, locateName, noFocus, qualifiedName } from '../../core/names/locate.ts';
 import { type Actor, tidyName } from '../../core/names/names.ts';
 import { quote } from '../../core/sanitize.ts';
 import type { View } from '../../engine/operation.ts';
-import { readingsOf } from '../../engine/permissions/name-readings.ts';
+import { readingsIn, searchName } from '../../engine/permissions/name-readings.ts';
+import { everySpelling, secretFirst } from '../../engine/permissions/secret-names.ts';
 import { loadedMountViews } from '../../engine/views.ts';
 import type { RawArguments } from './arguments/raw.ts';
 import type { Invocation } from './command.ts';
+import { helpsToChoose, narrowByKeys, shareValues, typedKeys } from './narrow-by-keys.ts';
 import { secretsEverywhere } from './routing/fleet-secrets.ts';
 import { unlessRefused } from './unless-refused.ts';
 
@@ -27,7 +29,9 @@ export async function withResolvedNames<Answer extends { readonly unknownNames?:
     if (isKnownError(error)) return error;
     throw error;
   });
-  const found = outcome.unknownNames && resolve(home, request, outcome.unknownNames, resolved);
+  const isAmbiguous = isKnownError(outcome, 'ambiguous-secret');
+  const found =
+    outcome.unknownNames && resolve(home, request, { ...outcome.unknownNames, isAmbiguous }, resolved);
   if (found !== undefined) {
     const rawArgs = withName(request, found.word, found.name);
     return withResolvedNames(home, { ...request, rawArgs }, run, [...resolved, tidyName(found.name)]);
@@ -51,15 +55,14 @@ const maxNamed = 5;
 function resolve(
   home: View,
   request: Invocation & { readonly actor: Actor },
-  { words, form }: UnknownNames,
+  { words, form, isAmbiguous }: UnknownNames & { readonly isAmbiguous: boolean },
   resolved: readonly string[],
 ): { readonly word: string; readonly name: string } | undefined {
   const { actor } = request;
   const typed = wordsIn(request).map(tidyName);
   for (const word of words.filter((each) => typed.includes(tidyName(each)))) {
     if (resolved.includes(tidyName(word)) || isNamespace(home, actor, { words: [word], form })) continue;
-    const readings = unlessRefused(() => readingsOf(loadedMountViews(home.fleet), actor, word, form)) ?? [];
-    const candidates = readings.map(({ name }) => name).toSorted();
+    const candidates = fullNamesFor(home, request, word, { form, isAmbiguous }).toSorted();
     const [name, another] = candidates;
     if (name === undefined || candidates.includes(word)) continue;
     if (another === undefined) return { word, name };
@@ -74,6 +77,31 @@ function resolve(
     });
   }
   return undefined;
+}
+
+/** If the command found the word ambiguous, its own error stands, unless the keys rule a secret out. */
+function fullNamesFor(
+  home: View,
+  { actor, command, rawArgs }: Invocation & { readonly actor: Actor },
+  word: string,
+  { form, isAmbiguous }: { readonly form: NameForm; readonly isAmbiguous: boolean },
+): readonly string[] {
+  const order = isAmbiguous ? secretFirst : everySpelling;
+  const search = unlessRefused(() => searchName(loadedMountViews(home.fleet), actor, word, order));
+  if (search === undefined) return [];
+  const keys = form === 'secret' ? typedKeys(rawArgs) : [];
+  if (!helpsToChoose(search.matches, keys))
+    return isAmbiguous ? [] : readingsIn(search, form).map(({ name }) => name);
+  const matches = narrowByKeys(search.matches, keys);
+  if (shareValues(matches, keys)) {
+    const allowed = matches.filter(({ of: { view, secret } }) =>
+      view.permissions.allows(actor, command.permission, { namespace: secret.namespace }),
+    );
+    return [...allowed, ...matches]
+      .slice(0, 1)
+      .map(({ of }) => qualifiedName({ ...search, name: formatPlainName(of.secret) }));
+  }
+  return readingsIn({ ...search, matches }, form).map(({ name }) => name);
 }
 
 /** A command that takes namespaces has understood such a word, whatever else it lacked. */

@@ -10,6 +10,7 @@ import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { listKeys } from '../../core/text.ts';
 import { maySupply, type Secret } from '../../engine/permissions/visible-secrets.ts';
 import type { WriteAction } from '../refusals/refusal.ts';
+import { findVaultKeys } from './key-names.ts';
 import { inputsAt } from './missing.ts';
 import { explainUnknownKeys } from './unsupported-paths.ts';
 
@@ -47,17 +48,6 @@ export function mayRead({ reads }: SyncedSecret, key: KeyName): boolean {
   return reads.some(
     (read) => read.property === undefined || maySupply(read, key) || read.property.startsWith(`${key}.`),
   );
-}
-
-/** Returns the Vault key that an ExternalSecret puts into its Secret under this other name. */
-export function findVaultKey(
-  { reads, renamedInTemplate = [] }: SyncedSecret,
-  name: KeyName,
-): KeyName | undefined {
-  const input = renamedInTemplate.find(({ to }) => to === name)?.from ?? name;
-  const key =
-    reads.findLast(({ secretKey }) => secretKey === input)?.property ?? KeyName.safeParse(input).data;
-  return key === name ? undefined : key;
 }
 
 interface KeySelection {
@@ -126,7 +116,10 @@ function unknownKeys(
   unknown: readonly KeyName[],
   all: readonly KeyName[],
 ): MissingChoice {
-  const inVault = keys.map((name) => (unknown.includes(name) && findVaultKey(secret.target, name)) || name);
+  const inVault = keys.flatMap((name) => {
+    const others = unknown.includes(name) ? findVaultKeys(secret.target, name) : [];
+    return others.length > 0 ? others : name;
+  });
   if (inVault.every((name) => all.includes(name)))
     return {
       problem: `${where} has ${listKeys(unknown)} under another name`,

@@ -20,7 +20,8 @@ import { findSecretOrCertificate } from '../../engine/permissions/visible-certif
 import type { Secret } from '../../engine/permissions/visible-secrets.ts';
 import type { RotationLocation } from '../../keys/metadata/locations.ts';
 import { findSecretToChange, withKeyChoices } from '../../keys/selection/choose-path.ts';
-import { findVaultKey, mayRead } from '../../keys/selection/select.ts';
+import { withVaultKeys } from '../../keys/selection/key-names.ts';
+import { mayRead } from '../../keys/selection/select.ts';
 import { previewOrStartBatch } from './batch/start.ts';
 import type { RecipeOptions } from './kinds/definition.ts';
 import { askAboutKeys } from './question.ts';
@@ -60,25 +61,10 @@ export async function rotateTarget(context: RotateContext, args: RotateArguments
   const { before, ...forOne } = args;
   if (before !== undefined) throw beforeNeedsBatch(args.target);
   return context.stages === undefined
-    ? rotateOne(context, forOne).catch((error: unknown) => retryWithVaultKeys(context, forOne, error))
+    ? withVaultKeys(context, { target: args.target, action: 'rotate', keys: args.properties }, (keys) =>
+        rotateOne(context, { ...forOne, properties: [...keys] }),
+      )
     : rotateStages(context, context.stages, forOne);
-}
-
-/** A user may name a key as their app sees it. A Vault key with that name takes precedence. */
-function retryWithVaultKeys(
-  context: RotateContext,
-  args: SingleArguments,
-  error: unknown,
-): Promise<CommandReply> {
-  if (!isKnownError(error, 'no-such-property')) throw error;
-  const { target } = context.secrets.identify(args.target, 'rotate', args.properties);
-  const exists = (key: KeyName): boolean =>
-    error.candidates?.includes(key) === true || target.reads.some(({ property }) => property === key);
-  const keys = args.properties.map((key) => (exists(key) ? key : (findVaultKey(target, key) ?? key)));
-  const renamed = keys.filter((key) => !args.properties.includes(key));
-  if (renamed.length === 0) throw error;
-  context.addNote?.('named-in-vault', ...renamed.map(quoteIfWord));
-  return rotateOne(context, { ...args, properties: keys });
 }
 
 /** Leaves out a word that no ExternalSecret names, because it may be a value. */

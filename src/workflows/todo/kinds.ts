@@ -9,7 +9,7 @@ import { commandExample } from '../../core/cards/message.ts';
 import { describeExpiryDate } from '../../core/expiry-date.ts';
 import { untilSeenToWork } from '../../core/products/replacement.ts';
 import { listKeys, nameOrCount, plural } from '../../core/text.ts';
-import { describeMissingStore, missingStoreAdvice } from '../../engine/permissions/visible-secrets.ts';
+import { describeMissingStore, missingStoreAdvice } from '../../engine/permissions/name-errors.ts';
 import type { KeyWork } from '../../keys/state/open-work.ts';
 import {
   findFailingSync,

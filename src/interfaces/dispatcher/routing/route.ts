@@ -4,7 +4,7 @@
  */
 
 import { closestMatch } from '../../../core/closest-match.ts';
-import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
+import { amendError, type ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import { clusterOf, inCluster, withoutCluster } from '../../../core/names/cluster-prefix.ts';
 import { locateName, noFocus } from '../../../core/names/locate.ts';
 import { type Actor, type ClusterName, formatObjectName } from '../../../core/names/names.ts';
@@ -163,7 +163,8 @@ function mostHelpful(lookups: readonly Lookup[]): Lookup {
 
 function assertOneName(target: string, names: readonly string[]): void {
   if (haveOneName(names)) return;
-  throw choose(target, `${names.length} secrets have that name (${names.join(', ')})`, names);
+  const error = choose(target, `${names.length} secrets have that name (${names.join(', ')})`, names);
+  throw amendError(error, { unknownNames: { words: [target], form: 'secret' } });
 }
 
 /**

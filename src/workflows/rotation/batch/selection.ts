@@ -13,8 +13,14 @@ import type { RequestContext } from '../../../engine/operation.ts';
 import { appliesInCluster, type FreezeScope, scopeParts } from '../../../engine/permissions/freeze-scope.ts';
 import { readingsOf } from '../../../engine/permissions/name-readings.ts';
 import { compilePattern } from '../../../engine/permissions/patterns.ts';
+import { scopeSpellings, spellNames } from '../../../engine/permissions/secret-names.ts';
 import { unsupportedPathsOf } from '../../../engine/permissions/unsupported-paths.ts';
-import { pathsOf, secretsIn, secretsVisibleTo } from '../../../engine/permissions/visible-secrets.ts';
+import {
+  nameableOf,
+  pathsOf,
+  secretsIn,
+  secretsVisibleTo,
+} from '../../../engine/permissions/visible-secrets.ts';
 import { mountViews } from '../../../engine/views.ts';
 import { PathRotation, RoleRotation } from './state.ts';
 
@@ -173,13 +179,12 @@ function selectAmong(
   const pattern = patternOf(scope);
   const isSelected = (path: string): boolean => pattern.test(path) || pattern.test(`${vault.mount}/${path}`);
   return all.flatMap((secret): readonly SelectedSecret[] => {
-    const { cluster, namespace } = locate(noFocus, secret);
-    if (!isInScopeCluster(scope, cluster)) return [];
-    const users = workloads.workloadsUsing(secret.namespace, secret.targetSecret).map(formatPlainName);
-    const names = [namespace, formatPlainName(secret), ...users];
+    if (!isInScopeCluster(scope, locate(noFocus, secret).cluster)) return [];
+    const nameable = nameableOf({ workloads, mount: vault.mount }, secret);
+    const names = spellNames(nameable, scopeSpellings).filter(({ text }) => pattern.test(text));
     const everything = selectWholeSecret(secret);
-    if (names.some((name) => pattern.test(name))) return [everything];
-    const paths = everything.paths.filter(isSelected);
+    if (names.some(({ path }) => path === undefined)) return [everything];
+    const paths = [...new Set(names.flatMap(({ path }) => path ?? []))];
     const roles = everything.roles.filter((role) => pattern.test(credentialsPath(role)));
     const unsupported = everything.unsupported.filter(({ path }) => isSelected(path));
     return paths.length + roles.length + unsupported.length === 0

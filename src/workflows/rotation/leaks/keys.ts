@@ -10,6 +10,7 @@ import {
   fallBackOn,
 } from '../../../core/errors.ts';
 import { KeyName, Namespace, type VaultPath } from '../../../core/names/names.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { credentialsPath } from '../../../core/ports/vault.ts';
 import { listKeys } from '../../../core/text.ts';
 import { isPasswordLike } from '../../../core/value-shapes.ts';
@@ -20,6 +21,7 @@ import { maySupply } from '../../../engine/permissions/visible-secrets.ts';
 import { existingKeys } from '../../../keys/selection/existing.ts';
 import { isHashOf } from '../../../keys/selection/hash-names.ts';
 import { issuerEntriesAt, keysOfEntry, type WorkerPort } from '../../../keys/selection/issuer-entries.ts';
+import { findVaultKeys } from '../../../keys/selection/key-names.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { type MountSelection, selectInMount } from '../batch/mount-selection.ts';
 import { mountsToSearch } from '../batch/mounts.ts';
@@ -82,14 +84,21 @@ async function findInScope(
 /**
  * The keys among `existing` that the names stand for. An object has all its keys, and a credential both its parts.
  * A password includes its hash, because an app accepts the leaked password for as long as it has that hash.
+ * A name that Vault doesn't have may be that of a key in a reader's Secret.
  */
 export function resolveLeakedKeys(
   ports: WorkerPort,
-  path: VaultPath,
+  { path, readers }: { readonly path: VaultPath; readonly readers: readonly SyncedSecret[] },
   names: readonly KeyName[],
   existing: readonly KeyName[],
 ): readonly KeyName[] {
-  const named = existing.filter((key) => names.some((name) => key === name || key.startsWith(`${name}.`)));
+  const keysOf = (name: KeyName): readonly KeyName[] =>
+    existing.filter((key) => key === name || key.startsWith(`${name}.`));
+  const named = names.flatMap((name) =>
+    keysOf(name).length > 0
+      ? keysOf(name)
+      : readers.flatMap((each) => findVaultKeys(each, name, path)).flatMap(keysOf),
+  );
   const parts = named.length === 0 ? [] : issuerEntriesAt(ports, path, named).flatMap(keysOfEntry);
   return existing.filter(
     (key) => parts.includes(key) || named.some((name) => key === name || isHashOf(key, name)),
@@ -111,25 +120,30 @@ export async function limitToKeys(
   names: readonly KeyName[],
 ): Promise<KeySelection> {
   const { context, selected } = selection;
-  const readers = Map.groupBy(
-    selected.flatMap(({ secret }) => secret.reads),
-    ({ path }) => path,
+  const byPath = Map.groupBy(
+    selected.flatMap(({ secret }) => secret.reads.map((read) => ({ secret, read }))),
+    ({ read }) => read.path,
   );
+  const placeOf = (path: VaultPath): Parameters<typeof resolveLeakedKeys>[1] => ({
+    path,
+    readers: [...new Set(byPath.get(path)?.map(({ secret }) => secret))],
+  });
   const paths = await mapConcurrently([...selection.paths.keys()], maxConcurrentReads, async (path) => {
-    const reads = readers.get(path) ?? [];
+    const reads = byPath.get(path)?.map(({ read }) => read) ?? [];
+    const place = placeOf(path);
     const listed = await listKeysOf(context, path);
     // A Secret may still have the value of a key that the newest version lacks.
     const read = reads.flatMap(({ property }) => KeyName.safeParse(property).data ?? []);
     const known = [...(listed ?? []), ...read];
     const isAbsent =
-      listed && names.some((name) => resolveLeakedKeys(context, path, [name], known).length === 0);
+      listed && names.some((name) => resolveLeakedKeys(context, place, [name], known).length === 0);
     const former = isAbsent
       ? await findFormerKeys(context, path, true).catch(fallBackOn(['vault-missing', 'vault-denied'], []))
       : [];
     const existing = [...new Set([...known, ...former])];
-    const has = names.filter((name) => resolveLeakedKeys(context, path, [name], existing).length > 0);
+    const has = names.filter((name) => resolveLeakedKeys(context, place, [name], existing).length > 0);
     const isFetched = (name: KeyName): boolean =>
-      resolveLeakedKeys(context, path, [name], existing).some((key) =>
+      resolveLeakedKeys(context, place, [name], existing).some((key) =>
         reads.some((each) => maySupply(each, key)),
       );
     return { path, existing, has, fetched: has.filter(isFetched), isUnknown: listed === undefined };
@@ -139,7 +153,7 @@ export async function limitToKeys(
   const keys = new Map(
     paths.flatMap(({ path, existing, has, isUnknown, ...own }) => {
       const meant = has.filter((name) => own.fetched.includes(name) || !fetched.has(name));
-      const all = isUnknown ? names : resolveLeakedKeys(context, path, meant, existing);
+      const all = isUnknown ? names : resolveLeakedKeys(context, placeOf(path), meant, existing);
       return all.length === 0 ? [] : [[path, all] as const];
     }),
   );
@@ -241,7 +255,7 @@ function missingKeysError(scopes: readonly string[], keys: readonly KeyName[], h
     code: 'no-such-property',
     activity: `selecting the secrets in ${scope}`,
     problem: `Vault has no key named ${listTyped(keys)} for ${scope}`,
-    next: `${hint}Use the key’s name in Vault, or leave out --key to report everything.`,
+    next: `${hint}Check the key’s name, or leave out --key to report everything.`,
     unknownNames: { words: scopes, form: 'scope' },
   });
 }

@@ -54,6 +54,8 @@ const names = [
   'data/myapp',
   'kv/myapp',
   'kv/data/myapp',
+  'deployment/shop',
+  'secret/app-env',
 ];
 
 /** The rest of each command's line, and what it says once it has found the secret. */
@@ -91,7 +93,8 @@ test('the table has every command that takes a name', () => {
 });
 
 /** For `new`, such a name is that of a new ExternalSecret. */
-const isNewName = (word, name) => word === 'new' && ['media/app-env', 'media/shop'].includes(name);
+const isNewName = (word, name) =>
+  word === 'new' && ['media/app-env', 'media/shop', 'deployment/shop', 'secret/app-env'].includes(name);
 
 describe.each(Object.entries(lines))('%s', (word, [rest, expected]) => {
   test.each(names.filter((name) => !isNewName(word, name)))('%s', async (name) => {
@@ -294,5 +297,103 @@ describe('a form that was opened with a workload’s name', () => {
     expect(await dispatcher.prepareForm(request(word))).toEqual(
       await dispatcher.prepareForm({ ...request(word), rawArgs }),
     );
+  });
+});
+
+test('a namespace called secret comes before the kind', async () => {
+  const harness = withReferenceSecret();
+  harness.vault.put('other', { password: canary });
+  harness.cluster.add(externalSecret('secret/other', ['other#password']));
+  harness.cluster.run({ ...workload('secret/app-env') }, 'other');
+  expect(shownText(await harness.ask('secret get secret/app-env'))).toMatch(/-mount=kv other/);
+});
+
+test('a path that nothing reads isn’t taken for the secret of that name', async () => {
+  const shown = shownText(
+    await withReferenceSecret().ask('secret rotate kv/media/app-credentials --dry-run'),
+  );
+  expect(shown).toContain('Did you mean media/app-credentials?');
+});
+
+describe('a name that several secrets have', () => {
+  function withSharedCache(options = {}) {
+    const harness = openHarness(options);
+    const locations = { 'chatelaine-locations': 'password=vault-only' };
+    harness.vault.put('cache', { password: canary, 'ca-cert': canary }, locations);
+    for (const app of ['shop/billing', 'media/orders'])
+      for (const [suffix, key] of [
+        ['ca', 'ca-cert'],
+        ['password', 'password'],
+      ]) {
+        harness.cluster.add(externalSecret(`${app}-${suffix}`, [`cache#${key}`]));
+        harness.cluster.run(workload(app), `${app.split('/')[1]}-${suffix}`);
+      }
+    return harness;
+  }
+
+  test.each(['kv/cache', 'cache', 'media/orders'])('%s with a key means one value', async (name) => {
+    const shown = shownText(await withSharedCache().ask(`secret rotate ${name} password --dry-run`));
+    expect(shown).toMatch(/kv\/cache \(as v8\).*Restart.*orders/s);
+  });
+
+  test('is ambiguous without a key', async () => {
+    expect(shownText(await withSharedCache().ask('secret rotate kv/cache'))).toContain(
+      '4 secrets have that name',
+    );
+  });
+
+  test('offers only those with the key, if they have different values', async () => {
+    const harness = withSharedCache();
+    harness.vault.put('queue', { password: canary });
+    harness.cluster.add(externalSecret('media/queue', ['queue#password']));
+    harness.cluster.run(workload('media/orders'), 'queue');
+    const shown = shownText(await harness.ask('secret rotate orders password --dry-run'));
+    expect(shown).toContain('can mean media/orders-password or media/queue.');
+  });
+
+  test('keeps a secret whose keys the bot can’t list among the choices', async () => {
+    const harness = withSharedCache();
+    const reads = [{ path: 'queue', how: 'find' }];
+    harness.cluster.add(externalSecret('media/queue', [], { reads }));
+    harness.cluster.run(workload('media/orders'), 'queue');
+    const shown = shownText(await harness.ask('secret rotate orders password --dry-run'));
+    expect(shown).toContain('can mean media/orders-password or media/queue.');
+  });
+});
+
+describe('a key’s name in the Secret', () => {
+  function withRenamedKey() {
+    const harness = openHarness();
+    const locations = { 'chatelaine-locations': 'claim=vault-only' };
+    harness.vault.put('plex', { claim: canary, other: canary }, locations);
+    const reads = [
+      { path: 'plex', how: 'data', property: 'claim', secretKey: 'PLEX_CLAIM' },
+      { path: 'plex', how: 'data', property: 'other', secretKey: 'other' },
+    ];
+    const renamedInTemplate = [{ from: 'PLEX_CLAIM', to: 'PLEX_URL', isEmbedded: true }];
+    harness.cluster.add(externalSecret('media/plex', [], { reads, renamedInTemplate }));
+    harness.cluster.run(workload('media/plex'));
+    return harness;
+  }
+
+  test.each([
+    ['rotate media/plex PLEX_CLAIM --dry-run', /claim.*kv\/plex \(as v8\)/s],
+    ['set media/plex PLEX_CLAIM --dry-run', /claim.*kv\/plex \(as v8\)/s],
+    ['leaked media/plex PLEX_CLAIM', /“claim” in media\/plex/],
+    ['leaked media/plex --key PLEX_URL', /“claim” in media\/plex/],
+    ['set media/plex PLEX_URL --dry-run', /has PLEX_URL under another name/],
+  ])('%s', async (line, expected) => {
+    const shown = shownText(await withRenamedKey().ask(`secret ${line}`));
+    expect(shown).toMatch(expected);
+    expect(shown).not.toContain('“other” in');
+  });
+
+  test('records and withdraws the leak of the key in Vault', async () => {
+    const harness = withRenamedKey();
+    await harness.ask('secret policy media/plex claim --location external');
+    await harness.ask('secret leaked media/plex PLEX_CLAIM --confirm');
+    expect(shownText(await harness.ask('secret todo'))).toMatch(/claim in media\/plex/);
+    await harness.ask('secret leaked media/plex PLEX_CLAIM --withdraw --reason mistake --confirm');
+    expect(shownText(await harness.ask('secret todo'))).not.toMatch(/claim in media\/plex/);
   });
 });

@@ -5,7 +5,7 @@ import { writeCommand } from '../../../changes/entry/command.ts';
 import { readMetadataIfAny } from '../../../changes/holders/read-path.ts';
 import { assertCanAdd } from '../../../changes/operations/version/plan.ts';
 import { say, storedCommand, suggest, type Wording } from '../../../core/cards/message.ts';
-import { type ShellCommand } from '../../../core/cards/shell-command.ts';
+import type { ShellCommand } from '../../../core/cards/shell-command.ts';
 import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
 import {

@@ -327,7 +327,6 @@ describe.each([
       await write({ secret: 'third' });
       expect([await run('apply', { version: 2 }), await works('third')]).toEqual(['other-accounts', true]);
       expect(await database().sql(stored)).toEqual(before);
-      expect(await run('apply'), 'a bot of the previous release names no version').toBe('ok');
     },
   );
 

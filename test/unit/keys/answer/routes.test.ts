@@ -205,23 +205,27 @@ test('a schedule for a private key is saved, with a warning', async () => {
 describe('a schedule for a key that the table says protects data', () => {
   const openWith = (custom) => open('SECRET_KEY', custom, ['healthchecks/healthchecks:v3.10']);
 
-  test.each([app, `${app} SECRET_KEY`])('is saved with a warning, and skips the key: %s', async (words) => {
-    const world = openWith(stored('SECRET_KEY', 'vault-only'));
-    const { harness } = world;
-    const { outcome, card } = await harness.run(harness.read(`secret policy ${words} --every 9d --auto`));
-    expect(outcome).toBe('warning');
+  test.each([app, `${app} SECRET_KEY`])('is refused: %s', async (words) => {
+    const { harness } = openWith(stored('SECRET_KEY', 'vault-only'));
+    const card = await harness.ask(`secret policy ${words} --every 9d --auto`);
+    expect(card.state).toBe('failure');
     expect(wordsOf(card)).toContain('looks like an encryption key');
-    expect((await harness.vault.metadata(app)).custom['chatelaine-every']).toBe(`SECRET_KEY=9d|${admin.id}`);
+    expect(harness.vault.writes).toEqual([]);
+  });
+
+  test('skips the key if it is already stored', async () => {
+    const world = openWith({
+      ...stored('SECRET_KEY', 'vault-only'),
+      'chatelaine-every': `SECRET_KEY=9d|${admin.id}`,
+    });
     await unattended['the schedule'](world);
     expect(world.value()).toBe(canary);
   });
 
-  test('is refused without a location, unless the command names another key too', async () => {
+  test.each(['SECRET_KEY', 'SECRET_KEY token'])('is refused without a location: %s', async (keys) => {
     const { harness } = openWith(stored('token', 'vault-only'));
     harness.vault.overwrite(app, { SECRET_KEY: canary, token: canary });
-    const schedule = (keys) => harness.ask(`secret policy ${app} ${keys} --every 9d --auto`);
-    expect((await schedule('SECRET_KEY')).state).toBe('failure');
-    expect((await schedule('SECRET_KEY token')).title).toContain('Saved the schedule, but');
+    expect((await harness.ask(`secret policy ${app} ${keys} --every 9d --auto`)).state).toBe('failure');
   });
 
   test('is left out of a schedule for the whole secret, if that has another key', async () => {

@@ -92,20 +92,6 @@ describe.concurrent('exit codes and output', () => {
     expect(err).toContain('"command":"secret list"');
   });
 
-  test.for([
-    [0, 'a healthy installation', {}],
-    [0, 'a healthy installation with the worker', { worker: true }],
-    [3, 'a Vault with a known vulnerability', {}, '2.7.0'],
-  ])('doctor exits with %i for %s', async ([expected, , options, version], { onTestFinished }) => {
-    const own = await openShell(options);
-    onTestFinished(() => own.close());
-    // This one fails on purpose.
-    own.world.kubernetes.remove('ExternalSecret', 'home', 'mealie');
-    if (version) own.world.vault.upgrade({ product: 'openbao', version });
-    const { code, out } = await own.run(['doctor']);
-    expect(code, out).toBe(expected);
-  });
-
   test('doctor reports a broken installation', async () => {
     const over = { grants: [], groups: {}, alerts: undefined, recovery: {} };
     const { code, out } = await run('doctor', { over });
@@ -130,6 +116,21 @@ describe.concurrent('exit codes and output', () => {
     expect(list.err).toMatch(/The bot (?:is still loading|can’t load) Kubernetes resources/);
     expect(status.out).toContain('has no current data from the cluster');
   });
+});
+
+// A Vault node has two seconds to answer, which a dozen processes that start at once can use up. So these run in turn.
+test.for([
+  [0, 'a healthy installation', {}],
+  [0, 'a healthy installation with the worker', { worker: true }],
+  [3, 'a Vault with a known vulnerability', {}, '2.7.0'],
+])('doctor exits with %i for %s', async ([expected, , options, version], { onTestFinished }) => {
+  const own = await openShell(options);
+  onTestFinished(() => own.close());
+  // This one fails on purpose.
+  own.world.kubernetes.remove('ExternalSecret', 'home', 'mealie');
+  if (version) own.world.vault.upgrade({ product: 'openbao', version });
+  const { code, out } = await own.run(['doctor']);
+  expect(code, out).toBe(expected);
 });
 
 describe('without a signing key', () => {

@@ -123,11 +123,11 @@ export function createCardSurface(options: {
         const place = parseTarget(SlackReplyTarget, target);
         const { isOutdated, ...shown } = await post(place, card, call, name);
         const key = editKey(shown);
-        // The message already existed and shows an earlier card. Wait for the edit if the card is final, because the
+        // The message already existed and shows an earlier card. Wait for the edit if the card may be final, because the
         // caller closes its journal once this resolves.
         if (isOutdated && card.state === 'working') queue.update(key, card, { reopen: true });
         else if (isOutdated)
-          await waitForEdit(queue.finish(key, card, { isStillWanted: () => !call.signal.aborted }), call);
+          await waitForEdit(queue.replace(key, card, { isStillWanted: () => !call.signal.aborted }), call);
         return shown;
       } catch (error) {
         if (error instanceof ChatelaineError) throw error;

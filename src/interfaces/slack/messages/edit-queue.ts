@@ -56,6 +56,16 @@ export class EditQueue {
    */
   finish(key: string, card: Card, change: EditChange = {}): Promise<void> {
     this.#finished.set(key, true);
+    return this.#enqueueAndWait(key, card, change);
+  }
+
+  /** Like `finish`, but later states may follow, as they do after a new post. */
+  replace(key: string, card: Card, change: EditChange): Promise<void> {
+    this.#finished.delete(key);
+    return this.#enqueueAndWait(key, card, change);
+  }
+
+  #enqueueAndWait(key: string, card: Card, change: EditChange): Promise<void> {
     const waiter = Promise.withResolvers<void>();
     this.#enqueue(key, card, change, waiter);
     return waiter.promise;
@@ -68,7 +78,7 @@ export class EditQueue {
     });
   }
 
-  /** Only a final state has a waiter. */
+  /** Only a state that may be final has a waiter. */
   #enqueue(key: string, card: Card, change: EditChange, waiter?: PromiseWithResolvers<void>): void {
     const last = waiter !== undefined;
     const existing = this.#pending.get(key);

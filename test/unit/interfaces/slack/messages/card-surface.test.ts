@@ -126,6 +126,14 @@ describe('the surface', () => {
     expect(visibleMessages(slack, ada.user, ada.channel)).toEqual(['✅ Live']);
   });
 
+  test('goes on editing a message that it found with an earlier card', async () => {
+    const { slack, bot } = await prepareBot();
+    await bot.surface.show(place, { state: 'warning', title: 'One node is sealed' }, call, 'alert');
+    const shown = await bot.surface.show(place, { state: 'failure', title: 'Sealed' }, call, 'alert');
+    await bot.surface.update(shown, done, { final: false }, call);
+    await expect.poll(() => visibleMessages(slack, ada.user, ada.channel)).toEqual(['✅ Live']);
+  });
+
   test('repeats an edit whose response was lost', async () => {
     const { slack, bot } = await prepareBot({ clock: fastClock(20) });
     const shown = await bot.surface.show(place, working, call);

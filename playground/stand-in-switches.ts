@@ -18,7 +18,12 @@ export function switchesOf(
   return [
     ...slackSwitches(slack),
     createSwitch('vault-down', 'Vault', 'Unreachable', booleanFault(vault.faults, 'down')),
-    createSwitch('vault-denied', 'Vault', 'Deny all requests (403)', booleanFault(vault.faults, 'denied')),
+    createSwitch(
+      'vault-denied',
+      'Vault',
+      'The bot’s policy denies every secret (403)',
+      booleanFault(vault.faults, 'denied'),
+    ),
     createSwitch(
       'vault-audit',
       'Vault',
@@ -46,7 +51,12 @@ export function switchesOf(
         vault.faults.loseAnswer = on ? 1 : 0;
       },
     },
-    createSwitch('kubernetes-down', group, 'Unreachable', booleanFault(kubernetes.faults, 'down')),
+    createSwitch('kubernetes-down', group, 'Unreachable', {
+      get: () => kubernetes.faults.down,
+      set(on) {
+        [kubernetes.faults.down, vault.faults.reviewsFail] = [on, on];
+      },
+    }),
     createSwitch(
       'kubernetes-policy',
       group,

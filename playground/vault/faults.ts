@@ -5,8 +5,10 @@ import type { DatabaseFaults } from './database-engine.ts';
 
 /** Faults that can be switched at runtime. A fault that is a number of upcoming requests counts down as they occur. */
 export interface VaultFaults extends CommonFaults, DatabaseFaults {
-  /** Every request for secrets is refused, as if its policy had been removed. */
+  /** No policy has rules for the KV mounts. */
   denied: boolean;
+  /** Vault can't reach the API server, so it can't review the token of a Kubernetes login. */
+  reviewsFail: boolean;
   /** The only audit device can't write, so Vault fails every request except those for its status. */
   auditFails: boolean;
   /** The number of upcoming data writes that conflict with a version that another client has just written. */

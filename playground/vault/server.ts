@@ -95,7 +95,7 @@ export class VaultServer {
     this.#auth = {
       tokens: this.tokens,
       roles: new Map(roles),
-      reviewToken,
+      reviewToken: async (jwt) => (faults.reviewsFail ? undefined : reviewToken(jwt)),
       reviewsRenewals: () => reviewsRenewals(this.replicas.release),
     };
     this.rootToken = this.tokens.create({ policies: ['root'], ttl: 0, displayName: 'root' }).id;
@@ -126,7 +126,6 @@ export class VaultServer {
 
   #authorize({ token, path, body, ...request }: VaultRequest): Reply | undefined {
     if (token === undefined) return unknownToken();
-    if (this.faults.denied && this.#storeAt(path) !== undefined) return deniedByPolicy();
     if (token.policies.includes('root')) return undefined;
     const capability = this.#capabilityFor({ path, operation: request.operation });
     const access = { path, capability, parameters: Object.keys(body) };
@@ -138,7 +137,8 @@ export class VaultServer {
   }
 
   #rulesOf(token: Token): readonly PolicyRule[] {
-    return token.policies.flatMap((name) => this.policies.get(name) ?? []);
+    const rules = token.policies.flatMap((name) => this.policies.get(name) ?? []);
+    return this.faults.denied ? rules.filter(({ path }) => this.#storeAt(path) === undefined) : rules;
   }
 
   /**

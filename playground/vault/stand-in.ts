@@ -97,6 +97,7 @@ export async function startVault(options: VaultStandInOptions = {}): Promise<Vau
   const faults: VaultFaults = {
     ...noFaults(),
     denied: false,
+    reviewsFail: false,
     auditFails: false,
     conflict: 0,
     loseAnswer: 0,

@@ -17,6 +17,17 @@ export interface LeadershipOptions {
   readonly graceMs: number;
 }
 
+/** A time in which this pod's requests for the leader's Lease have all failed. */
+export interface ApiServerOutage {
+  /** The same for all pods that lost the API server together, because it comes from the last Lease that they saw. */
+  readonly id: string;
+  /** When the first of those requests was sent, in milliseconds since 1970. */
+  readonly since: number;
+  readonly why: string;
+  /** False while this pod still counts on a leader, so that the bot may yet ride it out. */
+  readonly isLeaderless: boolean;
+}
+
 const leaseName = 'leader';
 
 /**
@@ -37,6 +48,8 @@ export class Leadership {
   #answeredAt: number;
   #failedAt = Number.NEGATIVE_INFINITY;
   #failure = '';
+  #failingSince = 0;
+  #lastSeen: Lease | undefined;
   #wasLastLeader = false;
 
   constructor(options: LeadershipOptions) {
@@ -46,8 +59,8 @@ export class Leadership {
 
   /** Returns this pod's current role. Check it before every action that only the leader may take. */
   role(): Role {
+    if (this.#lease !== undefined && !this.#hasLapsed()) return 'leader';
     const now = this.#options.clock.monotonic();
-    if (this.#lease !== undefined && now - this.#renewedAt <= this.#durationMs() * 0.7) return 'leader';
     // A pod acts without an election only if its requests have failed recently. A pod that was merely paused has no
     // recent failure, so it stays a follower until it has tried the API server.
     const failing = this.#failedAt > this.#answeredAt && now - this.#failedAt <= this.#durationMs();
@@ -63,6 +76,18 @@ export class Leadership {
     return `no leader can be elected (${this.#failure})${alone}`;
   }
 
+  outage(): ApiServerOutage | undefined {
+    if (this.#failedAt <= this.#answeredAt) return undefined;
+    const seen = this.#lastSeen;
+    return {
+      // A follower can be cut off without a transition, so the hour tells such outages apart.
+      id: seen ? `${seen.owner} ${seen.transitions} ${seen.renewTime?.slice(0, 13)}` : this.#options.owner,
+      since: this.#failingSince,
+      why: this.#failure,
+      isLeaderless: this.role() === 'alone',
+    };
+  }
+
   /** Takes part in the election until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
@@ -74,6 +99,7 @@ export class Leadership {
 
   /** Acquires the Lease, renews it, or follows its owner. Returns whether the API server answered. Never throws. */
   async campaign(signal: AbortSignal): Promise<boolean> {
+    const sentAt = this.#options.clock.now();
     try {
       await within({ signal, requestId: 'leader' }, this.#durationMs() / 3, 'electing a leader', (call) =>
         this.#tryToLead(call),
@@ -82,8 +108,10 @@ export class Leadership {
       return true;
     } catch (error) {
       if (signal.aborted) return false;
-      if (this.#failedAt <= this.#answeredAt)
+      if (this.#failedAt <= this.#answeredAt) {
         this.#options.log.warn({ reason: describeUnknown(error) }, 'no leader can be elected');
+        this.#failingSince = sentAt;
+      }
       this.#failedAt = this.#options.clock.monotonic();
       this.#failure = isKnownError(error) ? error.problem : describeUnknown(error);
       return false;
@@ -103,7 +131,7 @@ export class Leadership {
 
   async #tryToLead(call: Call): Promise<void> {
     try {
-      if (this.#lease !== undefined) await this.#write(this.#lease, this.#lease.transitions, call);
+      if (this.#lease !== undefined) await this.#renew(this.#lease, call);
       else await this.#takeOrFollow(call);
     } catch (error) {
       if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
@@ -120,15 +148,25 @@ export class Leadership {
     const { leases, owner, clock } = this.#options;
     const at = clock.monotonic();
     const current = await leases.get(leaseName, call);
+    this.#lastSeen = current;
     if (current === undefined) {
       this.#setLease(await leases.create(this.#newLease(0), call), at);
     } else if (current.owner === owner) {
-      await this.#write(current, current.transitions, call);
+      await this.#renew(current, call);
     } else if (current.owner === '' || this.#unchangedMs(current) >= this.#durationOf(current)) {
       await this.#write(current, current.transitions + 1, call);
     } else {
       this.#wasLastLeader = false;
     }
+  }
+
+  /** A leader that has given up in the meantime takes the Lease again, which counts as a transition. */
+  #renew(lease: Lease, call: Call): Promise<void> {
+    return this.#write(lease, lease.transitions + (this.#hasLapsed() ? 1 : 0), call);
+  }
+
+  #hasLapsed(): boolean {
+    return this.#options.clock.monotonic() - this.#renewedAt > this.#durationMs() * 0.7;
   }
 
   /**
@@ -146,6 +184,7 @@ export class Leadership {
   #setLease(lease: Lease, at: number): void {
     if (this.#lease === undefined) this.#options.log.info({ count: lease.transitions }, 'leading');
     this.#lease = lease;
+    this.#lastSeen = lease;
     this.#renewedAt = at;
     this.#wasLastLeader = true;
     this.#observed = undefined;

@@ -96,6 +96,7 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
     ],
   },
   'kubectl get kustomizations,gitrepositories -A': {},
+  'kubectl get --raw /readyz': {},
   'kubectl annotate helmrelease ${} ${} --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)"': {
     fill: [['app', '-n default']],
   },

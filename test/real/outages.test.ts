@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePort } from '../../playground/free-port.ts';
 import { controllerDeployment } from '../../playground/kubernetes/external-secrets/deployment.ts';
@@ -108,3 +109,41 @@ test('reports a webhook that the API server can’t call, although its pod runs'
   await alertSaying(skipped, /webhook is working again/);
   expect(await site.syncs('web', 30_000)).toBe(true);
 });
+
+/** The states of the alerts after `skipped` other messages, and how often their threads say this. */
+function summarise(skipped: number, allClear: RegExp) {
+  const messages = site.messages().slice(skipped);
+  return {
+    alerts: messages.filter(({ isReply }) => !isReply).map(({ state }) => state),
+    allClears: messages.filter(({ isReply, text }) => isReply && allClear.test(text)).length,
+  };
+}
+
+test('reports a policy without the mounts', async () => {
+  const skipped = site.messages().length;
+  const shipped = await readFile('manifests/vault/chatelaine.hcl', 'utf8');
+  const write = (policy: string) => site.asRoot('PUT', 'sys/policies/acl/chatelaine', { policy });
+  await write(shipped.replaceAll('path "kv/', 'path "other/'));
+  expect((await status()).text).toContain('policy denies it every secret');
+  expect(await alertSaying(skipped, /policy denies it every secret/)).toContain('policy (chatelaine)');
+  await write(shipped);
+  await alertSaying(skipped, /Recovery took/);
+  expect(summarise(skipped, /can access secrets in Vault again/)).toEqual({
+    alerts: ['success'],
+    allClears: 1,
+  });
+});
+
+test('reports the API server once, although two pods lose it', async () => {
+  const skipped = site.messages().length;
+  const follower = await site.site.start({ page: false });
+  await follower.ready;
+  await site.cluster.apiServer.stop();
+  await alertSaying(skipped, /can’t use the Kubernetes API server/);
+  // A follower only acts after a minute without an answer.
+  await new Promise((resolve) => setTimeout(resolve, 60_000));
+  await site.cluster.apiServer.start();
+  await alertSaying(skipped, /can use the Kubernetes API server again/);
+  await expect.poll(async () => (await status()).state, { interval: 2_000 }).toBe('success');
+  expect(summarise(skipped, /API server again/)).toEqual({ alerts: ['success'], allClears: 1 });
+}, 300_000);

@@ -142,6 +142,7 @@ export function joinHealth(contexts: readonly Pick<CommandContext, 'cluster'>[])
   const health = {
     ready: all.every(({ ready }) => ready),
     problems: [...new Set(all.flatMap(({ problems }) => problems))],
+    isDown: all.every(({ isDown, isInterrupted }) => isDown && !isInterrupted) || undefined,
     unreachable: [...new Set(all.flatMap(({ unreachable = [] }) => unreachable))],
     externalSecrets: all.reduce((sum, { externalSecrets }) => sum + externalSecrets, 0),
   };

@@ -1,6 +1,7 @@
 /** Decides what `secret status` says about a secret: its colour, what its title is about, and the next step. */
 
 import type { Verdict } from '../../../src/changes/verdict/verdict.ts';
+import type { Outage } from '../../../src/workflows/todo/health.ts';
 import type { WorkItem } from '../../../src/workflows/todo/items.ts';
 import { kindsOfWork, type WorkKind } from '../../../src/workflows/todo/kinds.ts';
 import { findBlocker } from '../../../src/workflows/todo/problems.ts';
@@ -18,6 +19,8 @@ export interface Observed {
   readonly hasNeutralDoubt: boolean;
   /** Set if the to-do list couldn't read one of the secret's paths. */
   readonly hasUnreadPath: boolean;
+  /** An outage that would keep a new value from the secret. */
+  readonly outage?: Outage | undefined;
   readonly open: readonly WorkItem[];
 }
 
@@ -27,6 +30,7 @@ export type Delivery = 'failing' | 'warning' | 'being-checked' | 'awaiting-value
 /** What the colour and the title are about. */
 export type Concern =
   | { readonly is: 'urgent-work' | 'being-checked'; readonly item: WorkItem }
+  | { readonly is: 'outage'; readonly outage: Outage }
   | { readonly is: Exclude<Delivery, 'being-checked'> | 'last-copies' | 'unread-path' | 'neutral-doubt' };
 
 /** A sync is only offered if none of the other steps has to come first. */
@@ -89,8 +93,12 @@ function concernOf(observed: Observed, delivery: Delivery, listed: readonly Work
   if (urgent) return { is: 'urgent-work', item: urgent };
   if (delivery === 'awaiting-value' || delivery === 'unverified') return { is: delivery };
   const checked = observed.open.find(({ isBeingChecked }) => isBeingChecked);
-  if (checked) return { is: 'being-checked', item: checked };
+  return checked ? { is: 'being-checked', item: checked } : concernAfterDelivery(observed);
+}
+
+function concernAfterDelivery(observed: Observed): Concern {
   if (observed.hasUnreadPath) return { is: 'unread-path' };
+  if (observed.outage) return { is: 'outage', outage: observed.outage };
   return { is: observed.hasNeutralDoubt ? 'neutral-doubt' : 'complete' };
 }
 

@@ -12,6 +12,7 @@ const affectsSecrets: readonly Outage['code'][] = [
   'data-lost',
   'vault-failing',
   'login-failing',
+  'policy-denied',
 ];
 
 /** Adds a note for each outage of External Secrets, as a change does. Returns the lines about Vault. */

@@ -11,7 +11,7 @@ import type {
   VaultFault,
   VaultSession,
 } from '../../../src/core/ports/vault.ts';
-import { isLoginFault } from '../../../src/core/ports/vault-health.ts';
+import { isAccessFault } from '../../../src/core/ports/vault-health.ts';
 import type { RestartLoop } from '../../../src/workflows/health/restarts.ts';
 import { isWorking } from '../../../src/workflows/health/seal-state.ts';
 import { describeOutage } from '../../../src/workflows/health/wording.ts';
@@ -91,7 +91,7 @@ export function findRaftProblems(
 
 /** Whether Vault serves requests. It may do so although the bot can't log in. */
 export function isAvailable({ replicas, fault }: VaultStatus): boolean {
-  return describeOutage(replicas, isLoginFault(fault) ? undefined : fault) === undefined;
+  return describeOutage(replicas, isAccessFault(fault) ? undefined : fault) === undefined;
 }
 
 /** Some ExternalSecrets can fail for reasons of their own, but if all do, they likely share a cause. */

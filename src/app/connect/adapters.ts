@@ -163,7 +163,7 @@ function clusterAccess(
 export function openVault(
   { loaded, clock, log, own }: StartOptions,
   other?: VaultSection,
-  hooks: Pick<VaultOptions, 'beforeRequest' | 'lock' | 'clusterTime'> = {},
+  hooks: Pick<VaultOptions, 'beforeRequest' | 'lock' | 'clusterTime' | 'pathsInUse'> = {},
 ): VaultAdapter {
   if (own !== undefined) return own.openVault(loaded.configuration.vault);
   const { address, namespace, mount, caFile, auth, replicas } = other ?? loaded.configuration.vault;

@@ -2,10 +2,12 @@
 
 import type { VaultAdapter } from '../../adapters/clients/vault/connect.ts';
 import { DuplicateVaults } from '../../adapters/clients/vault/duplicate-vaults.ts';
+import type { MountPath } from '../../adapters/clients/vault/policy-check.ts';
 import { connectCluster, type KubernetesAdapter } from '../../adapters/cluster/connect.ts';
 import { DuplicateClusters } from '../../adapters/cluster/duplicates.ts';
 import { ClusterUsability } from '../../adapters/cluster/usability.ts';
 import type { VaultIdentity } from '../../adapters/external-secrets/stores/stores.ts';
+import { vaultReadsOf } from '../../adapters/external-secrets/vault-reads.ts';
 import type { VaultProduct } from '../../core/cards/shell-command.ts';
 import { withLogFields } from '../../core/log.ts';
 import type { ClusterName } from '../../core/names/names.ts';
@@ -52,7 +54,15 @@ export interface FleetConnections {
  */
 export async function connectFleet(options: StartOptions): Promise<FleetConnections> {
   const layout = layoutOf(options.loaded.configuration);
-  const { logins, vaults, duplicates } = connectVaults(options, () => clusterOf(layout.home, layout.main));
+  const { logins, vaults, duplicates } = connectVaults(
+    options,
+    () => clusterOf(layout.home, layout.main),
+    (name) =>
+      pathsInUse(
+        layout.mounts.filter(({ vault }) => vault === name),
+        clusterOf,
+      ),
+  );
   const clusters = connectClusters(options, layout, vaults);
   const vaultOf = (mount: MountName): VaultAdapter => lookUp(vaults, keyOf(mount));
   const clusterOf = (name: ClusterName | undefined, mount: MountName): KubernetesAdapter =>
@@ -75,8 +85,25 @@ export async function connectFleet(options: StartOptions): Promise<FleetConnecti
   };
 }
 
+/** Leaves out the clusters that aren't loaded. */
+function pathsInUse(
+  mounts: readonly FleetMount[],
+  clusterOf: FleetConnections['clusterOf'],
+): readonly MountPath[] {
+  return mounts.flatMap((mount) => {
+    const secrets = (mount.clusters.length === 0 ? [undefined] : mount.clusters)
+      .map((name) => clusterOf(name, mount))
+      .flatMap(({ cluster, secretSync }) => (cluster.health().ready ? secretSync.externalSecrets() : []));
+    return vaultReadsOf(secrets, new Set()).paths.map((path) => ({ mount: mount.mount, path }));
+  });
+}
+
 /** Creates one login for each Vault, and one adapter for each of its mounts. */
-function connectVaults(options: StartOptions, home: () => KubernetesAdapter) {
+function connectVaults(
+  options: StartOptions,
+  home: () => KubernetesAdapter,
+  pathsIn: (vault: string) => readonly MountPath[],
+) {
   const lock: ShortLock = (key, call, work) => shortLock(home().leases, options.clock)(key, call, work);
   const clusterTime = (): number => home().clock.now();
   const { configuration } = options.loaded;
@@ -84,12 +111,12 @@ function connectVaults(options: StartOptions, home: () => KubernetesAdapter) {
   const vaults = new Map<string, VaultAdapter>();
   const logins = allVaults(configuration).map((section) => {
     const { name, namespace } = section;
+    const hooks = { lock, clusterTime, pathsInUse: () => pathsIn(name) };
     const login =
       section === configuration.vault
-        ? openVault(options, undefined, { lock, clusterTime })
+        ? openVault(options, undefined, hooks)
         : openVault({ ...options, log: withLogFields(options.log, { vault: name }) }, section, {
-            lock,
-            clusterTime,
+            ...hooks,
             beforeRequest: (signal) => duplicates.assertUnique(name, signal),
           });
     const skipsCheck = configuration.vaults.some((each) => each === section && each.skipDuplicateCheck);

@@ -404,6 +404,8 @@ export interface SyncFailure extends ObjectName {
   /** The reason, in the bot's own words. Never contains a secret value. */
   readonly description: string;
   readonly fix?: string;
+  /** The fix for several ExternalSecrets of this group, if `fix` names a path. */
+  readonly groupFix?: string | undefined;
   /** When the failure began, by the API server's clock. */
   readonly since?: string;
   readonly noSecret: boolean;

@@ -1,7 +1,7 @@
 /** The ways in which a Vault can fail although it has an active node, each with its likely cause and its fix. */
 
 import { botCommand } from '../cards/bot-command.ts';
-import type { Inline } from '../cards/card.ts';
+import { capitalise, type Inline, type Text } from '../cards/card.ts';
 import { shell } from '../cards/shell-command.ts';
 import { addressCoveredBy } from '../names/vault-address.ts';
 import {
@@ -65,7 +65,7 @@ interface FaultText {
   readonly title: string;
   readonly advice: string;
   /** Where to look next. */
-  readonly next?: 'log' | 'doctor';
+  readonly next?: 'log' | 'doctor' | 'policy';
 }
 
 const texts: Readonly<Record<VaultFault['cause'], FaultText>> = {
@@ -107,6 +107,11 @@ const texts: Readonly<Record<VaultFault['cause'], FaultText>> = {
     title: 'Vault is up, but Chatelaine’s token doesn’t work',
     advice: 'The token has likely expired or been revoked. Replace it with a valid one.',
   },
+  'policy-denied': {
+    title: 'Vault is up, but Chatelaine’s policy denies it every secret',
+    advice: 'Ask a Vault admin to check the policies of the bot’s role, and to restore its policy:',
+    next: 'policy',
+  },
 };
 
 export const vaultFaultCauses = Object.keys(texts) as readonly VaultFault['cause'][];
@@ -116,13 +121,24 @@ export function isLoginFault(fault: Pick<VaultFault, 'cause'> | undefined): bool
   return fault?.cause === 'login-refused' || fault?.cause === 'token-refused';
 }
 
+/** Whether Vault serves requests, and only the bot is known to be locked out. */
+export function isAccessFault(fault: Pick<VaultFault, 'cause'> | undefined): boolean {
+  return isLoginFault(fault) || fault?.cause === 'policy-denied';
+}
+
+/** The fix for a policy that doesn't match the shipped one. */
+export const writePolicyFix = [
+  shell`bao policy write chatelaine manifests/vault/chatelaine.hcl`,
+  '. If you restricted the policy to certain paths, keep those restrictions.',
+] satisfies Text;
+
 export function describeFault({ cause }: Pick<VaultFault, 'cause'>): string {
   return texts[cause].title;
 }
 
 /** `active` is the active node, whose log has the cause. */
 export function faultAdvice(
-  fault: Omit<VaultFault, 'why'>,
+  fault: VaultFault,
   active: Pick<Replica, 'address'> | undefined,
   shown?: 'in-doctor',
 ): readonly Inline[] {
@@ -130,6 +146,7 @@ export function faultAdvice(
   if (mismatch !== undefined) return mismatch;
   const { advice, next } = texts[fault.cause];
   if (next === undefined || (next === 'doctor' && shown === 'in-doctor')) return [advice];
+  if (next === 'policy') return [`${capitalise(fault.why)}. ${advice} `, ...writePolicyFix];
   if (next === 'doctor') return [`${advice} To narrow it down, run `, botCommand('vault doctor')];
   return [`${advice} `, ...logAdvice(active?.address)];
 }

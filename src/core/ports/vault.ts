@@ -112,7 +112,7 @@ export interface Vault {
   replicas(call: Call): Promise<readonly Replica[]>;
 
   /**
-   * Returns why Vault doesn't work, or undefined if it has recently served a write and a login. Sends requests of its
+   * Returns why Vault doesn't work, or undefined if it has recently served a write, a login and a path that is in use. Sends requests of its
    * own only if that evidence is missing, or older than `maxAgeMs`. Call it only while a node is active. Throws only the
    * call's abort reason.
    */
@@ -382,7 +382,8 @@ export interface VaultFault extends TlsMismatch {
     | 'unreachable'
     | `certificate-${CertificateProblem}`
     | 'login-refused'
-    | 'token-refused';
+    | 'token-refused'
+    | 'policy-denied';
   /** What the bot saw, such as `Vault or its proxy returned a server error (HTTP 500)`. */
   readonly why: string;
 }

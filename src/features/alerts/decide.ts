@@ -31,6 +31,8 @@ import type { Decision, Sample } from './monitor.ts';
 export interface Chain {
   /** By the Vault's name. A Vault is absent until this pod has polled it as the leader. */
   readonly vaults: ReadonlyMap<string, { readonly state: SealState; readonly isFailing: boolean }>;
+  /** Whether the API server of the bot's own cluster fails, which has its own alert. */
+  readonly isApiServerDown: boolean;
   /** Whether a Vault may have lost data. Its alert then asks people to stop External Secrets. */
   readonly hasDataLoss: boolean;
   readonly sync: LinkIncidents;
@@ -55,8 +57,8 @@ function vaultOutage({ vaults }: Chain, name: string): 'login' | 'everything' | 
   const { fault } = vault.state;
   if (fault === undefined)
     return vault.isFailing || isDownOrResyncing(vault.state) ? 'everything' : undefined;
-  // The bot's own token and its rate limit say nothing about External Secrets.
-  if (fault.cause === 'token-refused' || fault.cause === 'rate-limited') return undefined;
+  // The bot's own token, policy and rate limit say nothing about External Secrets.
+  if (['token-refused', 'policy-denied', 'rate-limited'].includes(fault.cause)) return undefined;
   return fault.cause === 'login-refused' ? 'login' : 'everything';
 }
 
@@ -71,6 +73,7 @@ export function decideSync(
   rules: IncidentRules,
   chain: Chain,
 ): LinkDecision {
+  if (chain.isApiServerDown) return { state: sample.state };
   const open = new Set(unresolvedLinks(sample.state).map(({ link }) => link.part));
   const mounts = sample.seen.map((mount) => {
     const outage = vaultOutage(chain, mount.vault);

@@ -5,14 +5,16 @@ import { targetCommandsInCard } from '../../core/cards/commands.ts';
 import type { ClusterName } from '../../core/names/names.ts';
 import type { IncidentRules, Incidents } from '../../workflows/health/incident.ts';
 import { aboutVault } from '../../workflows/health/named-vault.ts';
+import type { Leading } from '../tasks.ts';
 import type { Chain } from './decide.ts';
 import type { IncidentStoreOptions } from './incident-store.ts';
 
 export interface SharedMonitorOptions
   extends Pick<
-    IncidentStoreOptions<Incidents>,
-    'records' | 'surface' | 'place' | 'role' | 'clock' | 'log' | 'pollMs'
-  > {
+      IncidentStoreOptions<Incidents>,
+      'records' | 'surface' | 'place' | 'role' | 'clock' | 'log' | 'pollMs'
+    >,
+    Pick<Leading, 'apiServerOutage'> {
   readonly rules: IncidentRules;
   /** Returns what all monitors know, from memory. */
   readonly chain: () => Chain;

@@ -22,6 +22,8 @@ export interface PublishOptions<S extends Incidents> {
   readonly place: ReplyTarget;
   readonly cards: IncidentCards<S>;
   readonly clock: Clock;
+  /** Identifies an incident that several pods publish at once, each with its own number and times. */
+  readonly sharedName?: (incident: S['incidents'][number]) => string;
 }
 
 /** The cards of one kind of incident. */
@@ -56,6 +58,8 @@ export class IncidentPublisher<S extends Incidents> {
   readonly #state: IncidentState<S>;
   /** The last card of each message, by incident number. */
   readonly #lastCards = new Map<number, string>();
+  /** The incidents whose post Slack hasn't confirmed. Their message may exist, with an earlier card. */
+  readonly #unconfirmed = new Set<number>();
 
   constructor(options: PublishOptions<S>, state: IncidentState<S>) {
     this.#options = options;
@@ -89,9 +93,10 @@ export class IncidentPublisher<S extends Incidents> {
     for (let next = this.#find(number); next?.messageRef !== undefined; next = this.#find(number)) {
       const [entry] = next.entries;
       if (entry === undefined) break;
-      const { cards, clock } = this.#options;
+      const { cards, clock, sharedName } = this.#options;
       const card = cards.entry?.(entry, this.#state.get(), clock.now()) ?? timelineCard(entry, clock.now());
-      const name = `${this.#nameOf(next)} ${entry.at} ${entry.title}`;
+      const position = sharedName === undefined ? entry.at : next.changes - next.entries.length;
+      const name = `${this.#nameOf(next)} ${position} ${entry.title}`;
       await this.#reply(next.messageRef, card, name, signal);
       this.#state.update((state) => removePublishedEntry(state, number));
     }
@@ -107,15 +112,18 @@ export class IncidentPublisher<S extends Incidents> {
     const at = this.#options.clock.now();
     const card = this.#cardOf({ ...incident, publishedAt: new Date(at).toISOString() });
     const { surface, place } = this.#options;
+    const isRetry = this.#unconfirmed.has(number);
+    this.#unconfirmed.add(number);
     const messageRef = await this.#withTimeout(signal, (call) =>
       surface.show(place, card, call, this.#nameOf(incident)),
     );
+    this.#unconfirmed.delete(number);
     const current = this.#find(number);
     if (isDeepStrictEqual(current?.messageRef, messageRef)) return;
     // Another pod posted the message while this one was waiting for Slack.
     if (current?.since !== incident.since || current.messageRef !== undefined)
       return this.markDuplicate({ ...incident, messageRef }, signal);
-    this.#lastCards.set(number, JSON.stringify(card));
+    if (!isRetry) this.#lastCards.set(number, JSON.stringify(card));
     this.#state.update((state) => markPublished(state, number, messageRef, at));
   }
 
@@ -175,9 +183,10 @@ export class IncidentPublisher<S extends Incidents> {
    * Returns the name that the incident's Slack message is tagged with. Every pod computes the same name, so the next
    * leader can find the message even if its reference wasn't saved.
    */
-  #nameOf({ number, since }: S['incidents'][number]): string {
+  #nameOf(incident: S['incidents'][number]): string {
     const { name, instance } = this.#options.record;
-    return `${instance === undefined ? name : `${name}-${instance}`} ${number} ${since}`;
+    const id = this.#options.sharedName?.(incident) ?? `${incident.number} ${incident.since}`;
+    return `${instance === undefined ? name : `${name}-${instance}`} ${id}`;
   }
 
   #find(number: number): S['incidents'][number] | undefined {

@@ -16,6 +16,14 @@ export function unavailableClusters(views: readonly Pick<Cluster, 'health'>[]): 
   );
 }
 
+/** Returns a title for each cluster whose data is out of date as a whole, including the only one. */
+export function describeUnwatched(views: readonly Pick<Cluster, 'health'>[]): readonly string[] {
+  const names = [...unavailableClusters(views).keys()];
+  if (names.length > 0) return names.map((name) => `Cluster ${name} is unavailable`);
+  const isDown = views.map((view) => view.health()).some((each) => each.isDown && !each.isInterrupted);
+  return isDown ? ['Chatelaine has no current data from the cluster'] : [];
+}
+
 /** Whether the bot can watch each cluster right now. */
 export function clusterAvailability(fleet: Fleet): ReadonlyMap<string, boolean> {
   const unavailable = unavailableClusters(mountViews(fleet).map(({ cluster }) => cluster));

@@ -78,7 +78,7 @@ export const SealIncident = z.strictObject({
   worst: z.enum(['warning', 'emergency']),
   /** True if the incident began before monitoring did, so its start time is unknown. */
   found: z.boolean().optional(),
-  /** True if Vault failed at some point although it had an active node. The bot notices that later than a seal. */
+  /** True if Vault refused logins at some point. The bot notices that minutes later than any other fault. */
   hadFault: z.boolean().optional(),
   reminders: z.int(),
   remindAt: timestamp,
@@ -142,7 +142,6 @@ export type UnsealableReplica = Pick<
   'name' | 'state' | 'unsealKey' | 'sealedNamespace' | 'isRemoved'
 >;
 
-/** A broken login is the fault that takes longest to notice. */
 const maxFaultDelayMs = 5 * 60_000;
 
 /** Returns the time from which a failing ExternalSecret or store may be an effect of the incident. */

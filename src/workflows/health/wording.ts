@@ -141,6 +141,7 @@ export function sealedNamespaceOf(replicas: ReplicaStates['replicas']): string |
 /** Describes the effect of an outage on the cluster. */
 export function describeImpact(replicas: ReplicaStates['replicas'], fault?: VaultFault): string {
   const apps = 'Running apps keep their current secrets.';
+  if (fault?.cause === 'policy-denied') return `Chatelaine can’t check or change any secret. ${apps}`;
   if (isLoginFault(fault)) return `Chatelaine can’t change secrets once it has no valid token. ${apps}`;
   return mayAffectOnlyBot(replicas, fault)
     ? `If External Secrets can’t reach Vault either, no secrets can be synced. ${apps}`

@@ -5,7 +5,13 @@ import { waitAtMost } from '../../core/async/promises.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { ObjectName } from '../../core/names/names.ts';
 import { otherVaultName, shownVaultName } from '../../core/ports/fleet.ts';
-import { joinOutages, outagesAmong, type SyncHealth, type SyncOutage } from '../../core/ports/sync-health.ts';
+import {
+  isAboutWebhook,
+  joinOutages,
+  outagesAmong,
+  type SyncHealth,
+  type SyncOutage,
+} from '../../core/ports/sync-health.ts';
 import type { ExpiringCertificate, Replica, VaultFault } from '../../core/ports/vault.ts';
 import { isLoginFault } from '../../core/ports/vault-health.ts';
 import { outageCodes } from '../../core/result/schema.ts';
@@ -20,7 +26,7 @@ export type VaultOutage = { readonly vault: string | undefined } & (
   | { readonly code: 'data-lost'; readonly loss: OpenLoss['incident']['loss'] }
   | {
       /** Only with `vault-down` is there no active node, and so no metadata. */
-      readonly code: 'vault-down' | 'vault-failing' | 'login-failing' | 'nodes-down';
+      readonly code: 'vault-down' | 'vault-failing' | 'login-failing' | 'policy-denied' | 'nodes-down';
       readonly replicas: readonly Replica[];
       readonly fault: VaultFault | undefined;
     }
@@ -100,8 +106,15 @@ function classify(
   // The CLI knows no nodes if it has no address for Vault.
   if (replicas.length === 0) return undefined;
   if (!hasLeader(replicas)) return 'vault-down';
+  if (fault?.cause === 'policy-denied') return fault.cause;
   if (fault !== undefined) return isLoginFault(fault) ? 'login-failing' : 'vault-failing';
   return describeProblem({ replicas }) === '' ? undefined : 'nodes-down';
+}
+
+/** Whether a secret that is Ready may get no new value. The bot's token outlives a failing login. */
+export function blocksNewValues(outage: Outage): boolean {
+  if (outage.code === 'sync-down') return !isAboutWebhook(outage.problem);
+  return ['vault-down', 'data-lost', 'vault-failing', 'policy-denied'].includes(outage.code);
 }
 
 export function isVaultDown(health: Health | undefined): boolean {

@@ -41,6 +41,7 @@ export interface RealCluster {
   readonly vault: Vault;
   /** The process of the External Secrets controller, which has no Deployment. */
   readonly operator: { stop(): Promise<void>; start(): Promise<void> };
+  readonly apiServer: RealCluster['operator'];
   /** A temporary directory with every server's log. It is removed when the cluster stops. */
   readonly folder: string;
   /** Requests an account's token with TokenRequest. The default audience is the API server. */
@@ -170,6 +171,7 @@ async function start(
     ca,
     vault,
     operator,
+    apiServer: plane.apiServer,
     folder: processes.folder,
     tokenOf: accountToken,
     kubeConfigOf: async (account) => kubeConfig({ url, ca, token: await accountToken(account) }),

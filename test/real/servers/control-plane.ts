@@ -8,7 +8,7 @@ import { Agent, fetch } from 'undici';
 import { freePort } from '../../../playground/free-port.ts';
 import { makeCertificate } from '../../unit/adapters/clients/vault/make-certificate.ts';
 import { programPath } from './locate.ts';
-import type { Processes, Running } from './processes.ts';
+import type { Processes, Running, Start } from './processes.ts';
 import { until } from './until.ts';
 
 /**
@@ -29,6 +29,8 @@ export interface ControlPlane {
   readonly adminToken: string;
   /** The path of the admin's kubeconfig file. */
   readonly adminFile: string;
+  /** `start` resolves when the API server is ready again. */
+  readonly apiServer: { stop(): Promise<void>; start(): Promise<void> };
 }
 
 /** A second administrator. Only its requests go to the audit log, which is next to the kubeconfig. */
@@ -58,7 +60,7 @@ export async function startControlPlane(
   });
   const caFile = join(processes.folder, 'apiserver.crt');
   await writeFile(caFile, ca);
-  const apiServer = await startApiServer(processes, {
+  const command = await prepareApiServer(processes, {
     store,
     host,
     port,
@@ -69,12 +71,20 @@ export async function startControlPlane(
     key,
   });
   const url = `https://${host}:${port}`;
-  await waitUntilReady(url, { ca, adminToken, check: apiServer.check });
+  let running: Running | undefined;
+  const apiServer = {
+    stop: async () => running?.stop(),
+    async start() {
+      running = processes.start(command);
+      await waitUntilReady(url, { ca, adminToken, check: running.check });
+    },
+  };
+  await apiServer.start();
   const admin = kubeConfig({ url, ca, token: adminToken });
   const adminFile = join(processes.folder, 'admin.kubeconfig');
   await writeFile(adminFile, admin.exportConfig(), { mode: 0o600 });
   await startControllerManager(processes, adminFile, { forPods, hasProxy });
-  return { url, ca, caFile, admin, adminToken, adminFile };
+  return { url, ca, caFile, admin, adminToken, adminFile, apiServer };
 }
 
 /** A client configuration for one bearer token. */
@@ -126,10 +136,10 @@ interface ApiServer {
   readonly key: string;
 }
 
-async function startApiServer(
+async function prepareApiServer(
   processes: Processes,
   { store, host, port, forPods, hasProxy, adminToken, caFile, key }: ApiServer,
-): Promise<Running> {
+): Promise<Start> {
   const keys = generateKeyPairSync('ec', {
     namedCurve: 'P-256',
     publicKeyEncoding: { type: 'spki', format: 'pem' },
@@ -149,7 +159,7 @@ async function startApiServer(
     file('audit.json'),
     JSON.stringify({ apiVersion: 'audit.k8s.io/v1', kind: 'Policy', rules }),
   );
-  return processes.start({
+  return {
     name: 'kube-apiserver',
     program: await programPath('kube-apiserver'),
     args: [
@@ -177,7 +187,7 @@ async function startApiServer(
       // This feature adds overhead to every request, and no test client needs throttling.
       '--enable-priority-and-fairness=false',
     ],
-  });
+  };
 }
 
 async function waitUntilReady(

@@ -143,3 +143,22 @@ describe('a leader', () => {
     expect(second.role()).toBe('follower');
   });
 });
+
+test('pods that lose the API server together give the outage the same ID, and the next one another', async () => {
+  const { leases, candidate } = election();
+  const pods = [candidate('first'), candidate('second')];
+  const idsOfOutage = async (): Promise<readonly string[]> => {
+    for (const isAway of [false, true]) {
+      leases.away = isAway;
+      for (const pod of pods) {
+        pod.pass(8);
+        await pod.look();
+      }
+    }
+    return pods.map(({ leadership }) => leadership.outage().id);
+  };
+  const [first, second] = [await idsOfOutage(), await idsOfOutage()];
+  expect(first[1]).toBe(first[0]);
+  expect(second[1]).toBe(second[0]);
+  expect(second[0]).not.toBe(first[0]);
+});

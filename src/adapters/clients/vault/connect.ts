@@ -25,6 +25,7 @@ import { createVaultDoctorCheck, type VaultDoctorOptions } from './doctor/doctor
 import { HealthCheck } from './health-check.ts';
 import { getMountLimit, mayRequireMetadataCas } from './mount-config.ts';
 import { fetchCapabilities, readOnlyRequests } from './own-token.ts';
+import { PolicyCheck, type PolicyCheckOptions } from './policy-check.ts';
 import { ProductDetector } from './product.ts';
 import { readRaft } from './raft.ts';
 import { getKeyNames, getMetadata, getVersionKeys, listNames } from './read.ts';
@@ -63,6 +64,8 @@ export interface VaultOptions extends Network {
   readonly beforeRequest?: ((signal: AbortSignal) => Promise<void>) | undefined;
   /** Guards changes to metadata if the server has no check-and-set for them. A client that only reads needs none. */
   readonly lock?: ShortLock | undefined;
+  /** Without it, the policy is never found to be at fault. */
+  readonly pathsInUse?: PolicyCheckOptions['pathsInUse'] | undefined;
   readonly log: Log;
   readonly clock?: Clock;
   /** The API server's time, with which Vault's is compared. By default, that of `clock`. */
@@ -124,9 +127,11 @@ export function connectVault(options: VaultOptions): VaultAdapter {
   const send: RequestAsBot = async (info, request, call) => {
     if (options.beforeRequest !== undefined) await options.beforeRequest(call.signal);
     const response = await sendAsBot(info, request, call);
+    policy.observe(info, response.status);
     await detector.detect(address, call.signal);
     return response;
   };
+  const policy = new PolicyCheck({ pathsInUse: options.pathsInUse ?? (() => []), send, session, clock });
   const serving = new ServingCheck({ address, namespace, transport, clock }, (signal) =>
     health.failsWrites(signal),
   );
@@ -137,7 +142,8 @@ export function connectVault(options: VaultOptions): VaultAdapter {
     session,
     detector,
     serving,
-    health,
+    fault: async ({ signal }, maxAgeMs) =>
+      (await health.fault(signal, maxAgeMs)) ?? policy.fault(signal, maxAgeMs),
     certificates,
     send,
   });
@@ -151,13 +157,13 @@ interface Connection {
   readonly session: Session;
   readonly detector: ProductDetector;
   readonly serving: ServingCheck;
-  readonly health: HealthCheck;
+  readonly fault: Vault['fault'];
   readonly certificates: ServerCertificates;
   readonly send: RequestAsBot;
 }
 
 function adapterFor(mount: VaultMount, login: Connection): VaultAdapter {
-  const { options, address, connection, session, detector, serving, health, certificates, send } = login;
+  const { options, address, connection, session, detector, serving, fault, certificates, send } = login;
   const { auth, name } = options;
   const configured = options.replicas ?? [];
   const replicas = configured.length > 0 ? configured : [{ name: new URL(address).hostname, address }];
@@ -206,7 +212,7 @@ function adapterFor(mount: VaultMount, login: Connection): VaultAdapter {
     knownClusterId: () => detector.clusterId,
     replicas: async (call) =>
       serving.apply(await checkForwarding(await fetchNodes(call), connection, call.signal), call.signal),
-    fault: ({ signal }, maxAgeMs) => health.fault(signal, maxAgeMs),
+    fault,
     expiringCertificate: () => certificates.expiring(),
     raft: (call) => readRaft(kv, call),
     session: () => session.describe(),

@@ -13,6 +13,9 @@ import type { Session } from './session.ts';
 /** How long a served write and a login are trusted. An idle bot thus adds fewer than four audited requests a minute. */
 const trustMs = { write: 20_000, login: 180_000 };
 
+/** How long a failure stands for a caller that sets no age. A view would otherwise contradict another pod's all-clear. */
+export const failureTrustMs = 5_000;
+
 const requestTimeoutMs = 6_000;
 
 /** How long a poll of the nodes waits for a write, and how soon it tries a failed one again. */
@@ -57,9 +60,10 @@ export class HealthCheck {
   }
 
   /** Implements `Vault.fault`. Concurrent callers share one check. */
-  async fault(signal: AbortSignal, maxAgeMs = Number.POSITIVE_INFINITY): Promise<VaultFault | undefined> {
-    const isFresh = (at: number, ms: number): boolean => this.#now() - at < Math.min(ms, maxAgeMs);
+  async fault(signal: AbortSignal, wantedAgeMs?: number): Promise<VaultFault | undefined> {
     const failed = this.#failed;
+    const maxAgeMs = wantedAgeMs ?? (failed === undefined ? Number.POSITIVE_INFINITY : failureTrustMs);
+    const isFresh = (at: number, ms: number): boolean => this.#now() - at < Math.min(ms, maxAgeMs);
     if (failed !== undefined && isFresh(failed.at, trustMs.write)) return failed.fault;
     const loggedInAt = Math.max(this.#loggedInAt, this.#options.session.loggedInAt);
     const testsLogin = failed !== undefined || !isFresh(loggedInAt, trustMs.login);
@@ -75,7 +79,7 @@ export class HealthCheck {
 
   /** Whether Vault failed the last write, or else login, as opposed to refusing it. A slow check counts for the next call. */
   async failsWrites(signal: AbortSignal): Promise<boolean> {
-    const check = this.fault(signal, this.#failsWrites ? pollWrite.retryMs : undefined);
+    const check = this.fault(signal, this.#failsWrites ? pollWrite.retryMs : Number.POSITIVE_INFINITY);
     await waitAtMost(this.#options.connection.clock, pollWrite.waitMs, check);
     return this.#failsWrites;
   }

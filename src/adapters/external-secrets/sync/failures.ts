@@ -80,6 +80,7 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFai
     ...valueFlags(secret, cause),
     description: clauseOf(phrase),
     ...(fix !== undefined && { fix }),
+    groupFix: cause && explainSyncFailure(cause, 'the path of each ExternalSecret').fix,
     group: causedByVault ? describeStore(secret) : failureGroup(cause ?? 'unrecognised'),
     bySeal: causedByVault,
     noSecret: false,

@@ -17,6 +17,7 @@ export function monitorClusters(
     ...withClusterTiming(options),
     subject: 'cluster',
     async observe() {
+      if (options.apiServerOutage() !== undefined) return undefined;
       const at = options.clock.now();
       return { at, configured, outages: observeOutages(views, monitor.seen, at) };
     },

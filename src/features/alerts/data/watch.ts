@@ -13,7 +13,10 @@ import type { SharedMonitorOptions } from '../monitor-options.ts';
 import { monitorData } from './alert.ts';
 
 export interface LostDataOptions
-  extends Pick<SharedMonitorOptions, 'records' | 'surface' | 'role' | 'isQuiet' | 'clock' | 'log'> {
+  extends Pick<
+    SharedMonitorOptions,
+    'records' | 'surface' | 'role' | 'apiServerOutage' | 'isQuiet' | 'clock' | 'log'
+  > {
   readonly fleet: Fleet;
   /** Without it, the incident is only stored and logged. */
   readonly place: ReplyTarget | undefined;
@@ -26,7 +29,13 @@ export function watchForLostData({ fleet, place, ...options }: LostDataOptions):
     mustWait: () => place === undefined,
     pollMs: 2_000,
     rules: { graceMs: 60_000, stableMs: 0 },
-    chain: () => ({ vaults: new Map(), mounts: new Map(), hasDataLoss: false, sync: linkRecord.empty }),
+    chain: () => ({
+      vaults: new Map(),
+      mounts: new Map(),
+      isApiServerDown: false,
+      hasDataLoss: false,
+      sync: linkRecord.empty,
+    }),
   };
   const monitors = uniqueBy(mountViews(fleet), ({ view }) => view.vault).map((view) => {
     const vault = {

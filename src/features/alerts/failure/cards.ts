@@ -75,7 +75,7 @@ function causeLine({ description, fix, members, beyond, wayBack }: FailureIncide
   const cause = `${capitalise(description)}.${fix === undefined ? '' : ` ${fix}.`}`;
   if (members.length + beyond > 1)
     return formatMarkup(
-      `${cause} External Secrets will then sync all of them automatically within a few minutes.`,
+      `${cause} External Secrets will then retry all of them automatically within a few minutes.`,
     );
   return formatMarkup(
     first === undefined || wayBack !== undefined

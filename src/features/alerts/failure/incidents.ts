@@ -115,7 +115,7 @@ export function updateFailures(
   const free = failureStorageLimits.incidents - incidents.length;
   const opened = [...groups.values()]
     .slice(0, free)
-    .map((failures, index) => startIncident(before.last + 1 + index, failures, seen));
+    .map((failures, index) => startIncident(before.last + 1 + index, failures, seen, before));
   return { last: before.last + opened.length, incidents: [...incidents, ...opened] };
 }
 
@@ -189,7 +189,7 @@ function updateOpen(
         }
       : {
           ...rest,
-          ...describeCause(failures[0]),
+          ...describeCause(failures),
           ...truncateMembers(members),
           ...missingOf(members, seen),
           ...wayBackOf(members, seen),
@@ -253,9 +253,10 @@ function membersOf(failures: readonly SyncFailure[], at: number): readonly Membe
 }
 
 function describeCause(
-  failure: SyncFailure | undefined,
+  failures: readonly SyncFailure[],
 ): Pick<FailureIncident, 'group' | 'description' | 'fix' | 'noSecret'> {
-  const { group = '', description = '', fix, noSecret = false } = failure ?? {};
+  const { group = '', description = '', fix: own, groupFix = own, noSecret = false } = failures[0] ?? {};
+  const fix = failures.every((each) => each.fix === own) ? own : groupFix;
   return {
     group: group.slice(0, 300),
     description: description.slice(0, 300),
@@ -341,13 +342,15 @@ function startIncident(
   number: number,
   failures: readonly SyncFailure[],
   seen: FailureObservation,
+  before: FailureState,
 ): FailureIncident {
-  const [first] = failures;
   const members = membersOf(failures, seen.at);
-  const earliest = members[0]?.since ?? isoTime(seen.at);
+  // An ExternalSecret that another incident lists has been failing for longer than it has had this error.
+  const listed = new Set(before.incidents.flatMap((each) => each.members.map(({ name }) => name)));
+  const since = members.find(({ name }) => !listed.has(name))?.since ?? isoTime(seen.at);
   return {
-    ...newIncident(number, Date.parse(earliest)),
-    ...describeCause(first),
+    ...newIncident(number, Date.parse(since)),
+    ...describeCause(failures),
     ...truncateMembers(members),
     ...missingOf(members, seen),
     ...wayBackOf(members, seen),

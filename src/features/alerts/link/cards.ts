@@ -30,14 +30,15 @@ export function linkAction({ link: { problem } }: LinkIncident): Action {
 export function linkCard(incident: LinkIncident, graceMs: number): Card {
   const { problem } = incident.link;
   const details = [`Incident ${incident.number}.`, ...lateLine(incident, graceMs)];
-  const card = { ...currentCard(incident), actions: [linkAction(incident)], details };
+  const { actions = [], ...current } = currentCard(incident);
+  const card = { ...current, actions: [...actions, linkAction(incident)], details };
   return problem.code === 'certificate-expiring' ? aboutVault(problem.vault, card) : card;
 }
 
 function currentCard({ link, since, unprovenSince, calmSince, removed }: LinkIncident): Card {
   const { problem } = link;
   if (calmSince !== undefined) {
-    const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
+    const took = describeDuration(Math.max(0, Date.parse(unprovenSince ?? calmSince) - Date.parse(since)));
     return {
       state: 'success',
       title: describeLink(link, 'working'),
@@ -53,7 +54,7 @@ function currentCard({ link, since, unprovenSince, calmSince, removed }: LinkInc
   if (problem.code === 'certificate-expiring')
     return { state: 'warning', title: describeLink(link, 'broken'), lines: [expiryLine(problem)] };
   if (problem.code === 'unwatched') return unwatchedCard(problem.why, since);
-  if (unprovenSince !== undefined) return unprovenCard(problem);
+  if (unprovenSince !== undefined) return unprovenCard(problem, link.toSync);
   return {
     state: 'warning',
     title: describeLink(link, 'broken'),
@@ -88,20 +89,24 @@ const unwatchedTitles = {
   working: 'Chatelaine can watch the cluster again',
 };
 
-function unprovenCard(problem: SyncProblem): Card {
+function unprovenCard(problem: SyncProblem, target: string | undefined): Card {
   const part = capitalise(describePart(problem));
-  const sync = botCommand('secret sync', { target: 'NAME' });
-  return problem.code === 'store-not-ready'
-    ? {
-        state: 'waiting',
-        title: `${part} is Ready, but not every ExternalSecret has synced again`,
-        lines: [['External Secrets usually retries within seven minutes. To sync one now, run ', sync]],
-      }
-    : {
-        state: 'waiting',
-        title: `${part} hasn’t synced anything since it was down`,
-        lines: [['The next refresh will show whether it works. To find out now, run ', sync]],
-      };
+  if (problem.code === 'store-not-ready')
+    return {
+      state: 'waiting',
+      title: `${part} is Ready, but not every ExternalSecret has synced again`,
+      lines: ['External Secrets usually retries within seven minutes.'],
+      actions: [listFailingAction],
+    };
+  const title = `${part} hasn’t synced anything since it was down`;
+  const next = 'The next refresh will show whether it works.';
+  if (target === undefined) return { state: 'waiting', title, lines: [next] };
+  return {
+    state: 'waiting',
+    title,
+    lines: [`${next} To find out now, sync ${target}.`],
+    actions: [{ label: 'Sync', command: botCommand('secret sync', { target }), style: 'primary' }],
+  };
 }
 
 function listAffected({ names, total }: BrokenLink): string {

@@ -38,6 +38,8 @@ const BrokenLink = z.strictObject({
   /** The number of affected ExternalSecrets, and the first few of their names. */
   total: z.int().min(0),
   names: z.array(z.string().max(320)).max(5),
+  /** An affected ExternalSecret that wasn't failing, so that its sync can show that the controller works again. */
+  toSync: z.string().max(320).optional(),
   /** The number of further SecretStores that aren't Ready, and log in the same way. */
   otherStores: z.int().min(1).optional(),
   /** `SyncHealth.lastRefresh` while the controller was down. A later refresh shows that it works again. */
@@ -49,7 +51,7 @@ export type BrokenLink = z.infer<typeof BrokenLink>;
 const LinkIncident = z.strictObject({
   ...incidentFields,
   link: BrokenLink,
-  /** Since when the problem has been gone, although nothing shows yet that values are delivered again. */
+  /** Since when the problem has been gone, if nothing showed at first that values are delivered again. */
   unprovenSince: timestamp.optional(),
   /** When the link was seen to work again. The incident ends once it has done so for `stableMs`. */
   calmSince: timestamp.optional(),
@@ -158,5 +160,5 @@ function updateOpen(open: LinkIncident, seen: TimedObservation, rules: LinkRules
   if (verdict === 'removed') return { ...rest, removed: true, endedAt: at };
   if (verdict === 'unproven') return { ...rest, unprovenSince: earliest(unprovenSince, at) };
   const title = rules.describe(open.link, 'working').slice(0, 300);
-  return addRateLimitedEntry({ ...rest, calmSince: at }, { at, title, state: 'success', mention: false });
+  return addRateLimitedEntry({ ...open, calmSince: at }, { at, title, state: 'success', mention: false });
 }

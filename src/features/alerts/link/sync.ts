@@ -135,8 +135,10 @@ function linkOf(part: string, outages: readonly SyncOutage[], mounts: readonly J
     ...(outages.length > 1 && { otherStores: outages.length - 1 }),
   };
   if (isAboutWebhook(problem) || problem.code === 'store-not-ready') return link;
+  const failing = new Set(mounts.flatMap((each) => each.failing ?? []).map(formatObjectName));
   return {
     ...link,
+    toSync: names.toSorted().find((name) => !failing.has(name)),
     lastRefresh: Math.max(...healthIn(mounts, problem.cluster).map((each) => each.lastRefresh)),
   };
 }

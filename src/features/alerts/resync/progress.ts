@@ -28,6 +28,30 @@ export function applyResync(state: SealState, number: number, resync: Resync): S
   });
 }
 
+/** Counts the ExternalSecrets that the resync left failing, and that have recovered since. The last one gets a reply. */
+export function applyRecoveries(
+  state: SealState,
+  number: number,
+  isFailing: (name: string) => boolean,
+  at: string,
+): SealState {
+  return updateIncident(state, number, (incident) => {
+    const { resync: before } = incident;
+    const failed = before?.failed.filter(({ name }) => isFailing(name)) ?? [];
+    if (before?.endedAt === undefined || failed.length === before.failed.length) return incident;
+    const resync = {
+      ...before,
+      failed,
+      live: before.live + before.failed.length - failed.length,
+      endedAt: at,
+    };
+    const entry = { at, title: describeResyncResult(resync), state: 'success', mention: false } as const;
+    return isFullyResynced(resync)
+      ? addRateLimitedEntry({ ...incident, resync }, entry)
+      : { ...incident, resync };
+  });
+}
+
 export interface ResyncObservation {
   /** The names of the ExternalSecrets that still fail. */
   readonly failing: readonly string[];

@@ -8,7 +8,7 @@ import type { Clock } from '../../../core/clock.ts';
 import type { Log } from '../../../core/log.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import { exemptPermit, type PermittedCall, permitted } from '../../../core/permit.ts';
-import type { Cluster } from '../../../core/ports/cluster.ts';
+import { type Cluster, isFullyVisible } from '../../../core/ports/cluster.ts';
 import { describeGenerated, type Store, type SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { formatStoreName, readsFromStore } from '../../../core/ports/stores.ts';
 import { describeReason } from '../../../core/reasons/reason.ts';
@@ -24,7 +24,7 @@ import {
   type SealState,
 } from '../../../workflows/health/seal-state.ts';
 import { IncidentStore } from '../incident-store.ts';
-import { applyResync, updateResync } from './progress.ts';
+import { applyRecoveries, applyResync, updateResync } from './progress.ts';
 
 export interface ResyncOptions {
   readonly cluster: Pick<Cluster, 'health'>;
@@ -72,6 +72,7 @@ export class ResyncLoop {
     while (!signal.aborted) {
       const seen = this.#incidents.state;
       this.#noteFailures(seen);
+      this.#noteRecoveries(seen);
       const task = this.#nextTask();
       if (task === undefined) await this.#incidents.waitForChange(seen, this.#options.pollMs, signal);
       else await this.#resync(task, signal);
@@ -85,6 +86,17 @@ export class ResyncLoop {
     else if (cluster.health().ready)
       for (const secret of failingSince(earliestEffectOf(open), secretSync.externalSecrets()))
         this.#failed.add(formatObjectName(secret));
+  }
+
+  #noteRecoveries(state: SealState): void {
+    const { cluster, secretSync, clock } = this.#options;
+    const open = findOpenIncident(state);
+    if (!open?.resync?.failed.length || !this.#incidents.isLeader() || !isFullyVisible(cluster)) return;
+    const failing = secretSync.externalSecrets().filter(({ ready }) => ready.status !== 'True');
+    const names = new Set(failing.map(formatObjectName));
+    this.#incidents.update((current) =>
+      applyRecoveries(current, open.number, (name) => names.has(name), isoTime(clock.now())),
+    );
   }
 
   #nextTask(): ResyncTask | undefined {

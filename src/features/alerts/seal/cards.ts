@@ -3,7 +3,7 @@
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, Inline, Text } from '../../../core/cards/card.ts';
 import type { Actor } from '../../../core/names/names.ts';
-import { isLoginFault } from '../../../core/ports/vault-health.ts';
+import { isAccessFault } from '../../../core/ports/vault-health.ts';
 import { count, listInProse, plural } from '../../../core/text.ts';
 import { describeDuration } from '../../../core/time.ts';
 import type { Entry } from '../../../workflows/health/incident.ts';
@@ -126,7 +126,7 @@ function arrangeAdvice(
 function headingOf(state: SealState, isDown: boolean): Pick<Card, 'state' | 'title' | 'isLoud'> {
   if (isDown) {
     const title = describeOutage(state.replicas, state.fault) ?? 'Vault has no leader';
-    return { state: isLoginFault(state.fault) ? 'warning' : 'failure', title, isLoud: true };
+    return { state: isAccessFault(state.fault) ? 'warning' : 'failure', title, isLoud: true };
   }
   return { state: 'warning', title: describeProblem(state) || 'Vault is electing a new leader' };
 }
@@ -213,11 +213,19 @@ function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
   }
   if (isFullyResynced(resync)) return { ...recovered, state: 'success' };
   if (resync.endedAt === undefined) return { ...recovered, state: 'waiting' };
+  // Nothing updates this message once the incident has ended, so it must not go on asking for attention.
+  const hasEnded = incident.endedAt !== undefined;
   return {
-    state: 'warning',
-    title: `Vault has recovered, but ${stillFailingTitle(resync)}`,
-    lines: [...repairLines(resync), ...lines],
-    actions: [...syncActions(resync), vaultStatusAction],
+    state: hasEnded ? 'info' : 'warning',
+    title: hasEnded
+      ? 'Vault has recovered, but not everything synced again at once'
+      : `Vault has recovered, but ${stillFailingTitle(resync)}`,
+    lines: [
+      ...stillFailingLines(resync).slice(0, 1),
+      'Anything that keeps failing gets an alert of its own.',
+      ...lines,
+    ],
+    actions: [...diagnoseActions(resync), vaultStatusAction],
     details: [...stillFailingLines(resync).slice(1), ...details],
   };
 }
@@ -249,22 +257,12 @@ function resyncLines({ resync, worst }: SealIncident): readonly Text[] {
   return [resync.endedAt === undefined ? describeResyncProgress(resync) : `${describeResyncResult(resync)}.`];
 }
 
-/** Names the first ExternalSecret that still fails, and what to do. The details list the others. */
-function repairLines(resync: Resync): readonly Text[] {
-  const [first] = resync.failed;
-  return [
-    ...stillFailingLines(resync).slice(0, 1),
-    first === undefined
-      ? 'Once that is fixed, External Secrets will retry automatically within a few minutes.'
-      : ['Then run ', botCommand('secret sync', { target: first.name })],
-  ];
-}
-
-function syncActions({ failed }: Resync): readonly Action[] {
+/** The resync has just tried a sync, so another one would fail too. */
+function diagnoseActions({ failed }: Resync): readonly Action[] {
   const [first, ...others] = failed;
   if (first === undefined) return [];
   return others.length === 0
-    ? [{ label: 'Sync', command: botCommand('secret sync', { target: first.name }), style: 'primary' }]
+    ? [{ label: 'Status', command: botCommand('secret status', { target: first.name }), style: 'primary' }]
     : [listFailingAction];
 }
 

@@ -6,11 +6,12 @@ import type { Vault, VaultFault } from '../../../core/ports/vault.ts';
 import { isLoginFault } from '../../../core/ports/vault-health.ts';
 import { isoTime } from '../../../workflows/health/incident.ts';
 import type { SealState } from '../../../workflows/health/seal-state.ts';
+import type { Leading } from '../../tasks.ts';
 
 /** `unknown` means that no check has finished since Vault got its leader, or that a failure is too new to report. */
 export type ServiceEvidence = 'working' | 'unknown' | NonNullable<SealState['fault']>;
 
-export interface EvidenceOptions {
+export interface EvidenceOptions extends Partial<Pick<Leading, 'apiServerOutage'>> {
   readonly vault: Pick<Vault, 'fault'>;
   readonly clock: Clock;
   readonly pollMs: number;
@@ -115,11 +116,17 @@ export class VaultEvidence {
     this.#maxAgeMs = undefined;
     const fault = await vault
       .fault({ signal, requestId: 'health' }, maxAgeMs)
+      .then((found) => (this.#isCausedByApiServer(found, isReported) ? undefined : found))
       .catch(() => 'unknown' as const);
     this.#failedLeaders = typeof fault === 'object' ? this.#withFailedLeader(fault, term, began) : undefined;
     if (term !== this.#term) return;
     if (typeof fault === 'object') this.#noteFailure(fault, began, isReported);
     else [this.#evidence, this.#failingSince] = [fault ?? 'working', undefined];
+  }
+
+  /** Vault can't review a login without the API server, which has its own alert. An alert about the login needs proof to end. */
+  #isCausedByApiServer(fault: VaultFault | undefined, isReported: boolean): boolean {
+    return !isReported && fault?.cause === 'login-refused' && this.#options.apiServerOutage?.() !== undefined;
   }
 
   #countFailure(now: number): void {

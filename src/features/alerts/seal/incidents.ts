@@ -4,7 +4,7 @@
  */
 
 import type { Replica } from '../../../core/ports/vault.ts';
-import { describeFault, isLoginFault } from '../../../core/ports/vault-health.ts';
+import { describeFault, isAccessFault } from '../../../core/ports/vault-health.ts';
 import { describeAge } from '../../../core/time.ts';
 import {
   addEntry,
@@ -216,7 +216,7 @@ function startIncident(
     remindAt: isoTime(at + reminderDelayMs(0)),
     ...(severity === 'emergency' ? { mentionedAt: isoTime(at) } : {}),
     ...(found ? { found } : {}),
-    ...(state.fault && { hadFault: true }),
+    ...(state.fault?.cause === 'login-refused' && { hadFault: true }),
     ...(due === undefined ? {} : { due }),
   };
   return { ...state, last: incident.number, incidents: [...state.incidents.slice(-19), incident] };
@@ -255,7 +255,7 @@ function updateOngoing(transition: Transition, severity: Severity): SealIncident
     ...open,
     severity,
     worst: severity === 'emergency' ? severity : open.worst,
-    ...(state.fault && { hadFault: true }),
+    ...(state.fault?.cause === 'login-refused' && { hadFault: true }),
   };
   delete incident.calmSince;
   const change = describeChange(before, state, changeOutcome(transition, severity));
@@ -272,7 +272,8 @@ function updateOngoing(transition: Transition, severity: Severity): SealIncident
 }
 
 function describeReturn({ fault }: SealState): string {
-  return isLoginFault(fault) ? 'Chatelaine can log in to Vault again' : servedAgain;
+  if (fault?.cause === 'policy-denied') return 'Chatelaine can access secrets in Vault again';
+  return isAccessFault(fault) ? 'Chatelaine can log in to Vault again' : servedAgain;
 }
 
 function countDownNodes({ replicas }: SealState): number {
@@ -300,7 +301,7 @@ function shouldMention(transition: Transition, severity: Severity): boolean {
   if (isNewLastingOutage(transition, severity)) return true;
   const { open, before, state, at } = transition;
   const wasServing =
-    open.severity !== 'emergency' || (isLoginFault(before.fault) && !isLoginFault(state.fault));
+    open.severity !== 'emergency' || (isAccessFault(before.fault) && !isAccessFault(state.fault));
   if (severity !== 'emergency' || !wasServing) return false;
   return Math.abs(at - Date.parse(open.mentionedAt ?? isoTime(0))) >= minMentionIntervalMs;
 }
@@ -346,7 +347,7 @@ function withDue(open: SealIncident, { due }: Observation): SealIncident {
 function withResync(next: SealIncident, { before, state, at }: Transition): SealIncident {
   const { resync, ...rest } = next;
   // External Secrets may still be able to log in if the bot can't.
-  if (state.leaderlessSince !== undefined || (state.fault && !isLoginFault(state.fault))) return rest;
+  if (state.leaderlessSince !== undefined || (state.fault && !isAccessFault(state.fault))) return rest;
   const isBack = before.leaderlessSince !== undefined || (before.fault !== undefined && !state.fault);
   const shouldResync = isBack || (resync === undefined && next.calmSince !== undefined);
   return shouldResync && next.endedAt === undefined ? { ...next, resync: newResync(isoTime(at)) } : next;

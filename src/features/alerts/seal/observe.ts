@@ -17,7 +17,7 @@ import {
 import { ShortRestarts } from '../restart/observe.ts';
 import { CutOffStandbys } from './cut-off.ts';
 import { debounceReplicas, emptyPollHistory } from './debounce.ts';
-import { type ServiceEvidence, VaultEvidence } from './evidence.ts';
+import { type EvidenceOptions, type ServiceEvidence, VaultEvidence } from './evidence.ts';
 import type { Observation } from './incidents.ts';
 
 export interface VaultSources {
@@ -52,7 +52,7 @@ export class VaultObserver {
   #lastPoll: number | undefined;
   #lastDue: { readonly incident: number; readonly at: number } | undefined;
 
-  constructor(options: VaultSources) {
+  constructor(options: VaultSources & Pick<EvidenceOptions, 'apiServerOutage'>) {
     this.#options = options;
     this.#confirmMs = Math.min(maxConfirmMs, options.failingMs / 4);
     this.evidence = new VaultEvidence({ ...options, confirmMs: this.#confirmMs });
@@ -73,7 +73,11 @@ export class VaultObserver {
     this.#lastPoll = clock.monotonic();
     const timing = { sentAt, endedAt: this.#lastPoll, confirmMs: this.#confirmMs };
     for (const { name, address } of answers) this.addresses.set(name, address);
-    const evidence = await this.#testService(answers, open?.severity === 'emergency', signal);
+    // The policy is tested on the paths that ExternalSecrets read, which a new pod doesn't know at first.
+    const evidence =
+      state.fault?.cause === 'policy-denied' && !this.#options.cluster.health().ready
+        ? 'unknown'
+        : await this.#testService(answers, open?.severity === 'emergency', signal);
     const { history, replicas, unconfirmed, silentMs } = debounceReplicas(this.#history, answers, timing);
     this.#history = history;
     this.#wasWorking = unconfirmed.length === 0 && evidence === 'working';

@@ -2,10 +2,10 @@
 
 import { type Call, within } from '../../../core/async/call.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
-import type { Action, Card } from '../../../core/cards/card.ts';
-import { errorCard } from '../../../core/cards/error-card.ts';
+import { type Action, type Card, capitalise } from '../../../core/cards/card.ts';
+import { adviceLine } from '../../../core/cards/error-card.ts';
 import { quoted } from '../../../core/cards/message.ts';
-import { isKnownError } from '../../../core/errors.ts';
+import { type ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import { type Closed, closeSurvey } from '../../../core/evidence.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { count, plural } from '../../../core/text.ts';
@@ -89,24 +89,37 @@ export class HomePages implements Homes {
     const reading = readHomeWork({ ...this.#options, actor }, mounts, call);
     const healthOf = (mount: HomeMount): Promise<Health> =>
       readMountHealth({ ...this.#options, call }, mount);
-    const [vault = [], ...rest] = await Promise.all(
+    const clusters = unavailableClusterCards(readable);
+    const failed = new Map<string, Card>();
+    const orNone = (error: unknown): readonly Card[] => {
+      if (!isKnownError(error)) throw error;
+      const isExplained = clusters.length > 0 && error.code.startsWith('kubernetes-');
+      if (!isExplained) failed.set(error.problem, unavailableCard(error));
+      return [];
+    };
+    const [vault = [], sync = [], workloads = [], frozen = [], latest = []] = await Promise.all(
       [
-        vaultCards(readable, healthOf).then((cards) => [...unavailableClusterCards(readable), ...cards]),
+        vaultCards(readable, healthOf),
         syncCards(actor, mounts, healthOf),
         reading.then(({ overviews }) => workloadCards(overviews)),
         this.#frozenCards(actor),
-      ].map((part) => part.catch(unavailableCards)),
+        reading.catch(() => undefined).then(() => this.#latestCards(actor, mounts, call)),
+      ].map((part) => part.catch(orNone)),
     );
     // An error already has its card.
     const work = await reading.catch(() => undefined);
-    const isCalm = [...vault, ...rest.flat()].every(({ state }) => state === 'success');
-    const others = [...(await this.#waitingCards(actor, work, isCalm, call)), ...rest.flat()];
-    // Bad news comes first. If Vault is healthy, its card comes after the other status cards.
+    // Outages come first. If Vault is healthy, its card comes after the other status cards.
     const isHealthy = vault.every(({ state }) => state === 'success');
-    const now = isHealthy
-      ? [...others, ...vault.map((card) => qualifyHealthyVault(card, work))]
-      : [...vault, ...others];
-    return [...now, ...(await this.#latestCards(actor, mounts, call).catch(unavailableCards))];
+    const outages = [...clusters, ...(isHealthy ? [] : vault), ...sync, ...failed.values()];
+    const isCalm = [...outages, ...workloads, ...frozen].every(({ state }) => state === 'success');
+    return [
+      ...outages,
+      ...(await this.#waitingCards(actor, work, isCalm, call)),
+      ...workloads,
+      ...frozen,
+      ...(isHealthy ? vault.map((card) => qualifyHealthyVault(card, work)) : []),
+      ...latest,
+    ];
   }
 
   /** Lists the user's tasks, the urgent ones first. `notes` say why the list may be incomplete. */
@@ -257,11 +270,13 @@ function taskHeadline(tasks: readonly Task[], closed: Closed | undefined): Pick<
   };
 }
 
-/** Returns a warning in place of a section that failed to load. Rethrows unexpected errors. */
-function unavailableCards(error: unknown): readonly Card[] {
-  if (!isKnownError(error)) throw error;
-  const { title, lines } = errorCard(error);
-  return [{ state: 'warning', title, lines }];
+/** Stands in for the sections that failed to load with this error. */
+function unavailableCard(error: ChatelaineError): Card {
+  return {
+    state: 'warning',
+    title: capitalise(error.problem),
+    lines: ['This page is incomplete.', adviceLine(error)],
+  };
 }
 
 const maxTasks = 8;

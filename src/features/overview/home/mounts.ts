@@ -10,6 +10,7 @@ import { shownVaultName } from '../../../core/ports/fleet.ts';
 import type { Pod } from '../../../core/ports/pods.ts';
 import type { SyncFailure } from '../../../core/ports/secret-sync.ts';
 import { describeSyncImpact } from '../../../core/ports/sync-health.ts';
+import { isAccessFault } from '../../../core/ports/vault-health.ts';
 import type { Workloads } from '../../../core/ports/workloads.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import type { View } from '../../../engine/operation.ts';
@@ -17,7 +18,7 @@ import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
 import type { RecordStore } from '../../../engine/records/records.ts';
 import { mountViews } from '../../../engine/views.ts';
 import type { MetadataCache } from '../../../keys/catalog/metadata-cache.ts';
-import { unavailableClusters } from '../../../workflows/health/clusters.ts';
+import { describeUnwatched } from '../../../workflows/health/clusters.ts';
 import { aboutVault } from '../../../workflows/health/named-vault.ts';
 import { describeImpact, expiryLine } from '../../../workflows/health/wording.ts';
 import { readKnownLosses } from '../../../workflows/lost-data/open-losses.ts';
@@ -106,7 +107,7 @@ function impactOf(outage: VaultOutage): Pick<Card, 'state' | 'isLoud' | 'lines'>
   if (outage.code === 'certificate-expiring')
     return { state: 'warning', lines: [expiryLine(outage.certificate)] };
   if (outage.code === 'nodes-down') return { state: 'warning', lines: ['Vault is still serving secrets.'] };
-  const state = outage.code === 'login-failing' ? 'warning' : 'failure';
+  const state = isAccessFault(outage.fault) ? 'warning' : 'failure';
   return { state, isLoud: true, lines: [describeImpact(outage.replicas, outage.fault)] };
 }
 
@@ -153,9 +154,9 @@ function withoutEffects({ vault, sync }: Health): Health {
  * reconnect and would make the page change constantly.
  */
 export function unavailableClusterCards(mounts: readonly HomeMount[]): readonly Card[] {
-  return [...unavailableClusters(mounts.map(({ view }) => view.cluster)).keys()].map((name) => ({
+  return describeUnwatched(mounts.map(({ view }) => view.cluster)).map((title) => ({
     state: 'warning',
-    title: `Cluster ${name} is unavailable`,
+    title,
     lines: ['Information about its secrets on this page may be incomplete or out of date.'],
     actions,
   }));

@@ -79,3 +79,13 @@ test('a pending edit is dropped when another pod leads, and retried when this po
   expect(edits).toHaveLength(2);
   expect(world.posts).toBe(1);
 });
+
+test('a post whose response was lost is brought up to date after the retry', async () => {
+  const { edits, world, whilePosting, publisher } = openPublisher();
+  whilePosting.run = () => {
+    if (world.posts === 1) throw new Error('no response');
+  };
+  await expect(publisher.publish(signal)).rejects.toThrow('no response');
+  await publisher.publish(signal);
+  expect(edits).toHaveLength(1);
+});

@@ -147,6 +147,8 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
         tasks(leading) {
           const options = {
             ...leading,
+            // Its alert would be mistaken for the one that a test is about.
+            apiServerOutage: () => undefined,
             records: recordsIn(reached),
             signals: {} as TaskSignals,
             fleet: layoutOfOne,

@@ -37,6 +37,7 @@ describe.each([
   ['data-lost', openLoss, /lost/, ['list', 'status']],
   ['vault-failing', failWith('requests-failing'), /Vault .*fail/, ['list', 'status']],
   ['login-failing', failWith('login-refused'), /log ?in/, ['status']],
+  ['policy-denied', failWith('policy-denied'), /policy denies/, ['list', 'status']],
   ['sync-down', stopController, /controller isn’t running/, ['list', 'status']],
   ['nodes-down', (harness) => seal(harness, 1), /vault-1 is sealed/, []],
   ['certificate-expiring', expireCertificate, /certificate expires soon/, []],

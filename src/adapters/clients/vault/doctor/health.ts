@@ -6,7 +6,7 @@ import type { ExpiringCertificate, Replica, Vault } from '../../../../core/ports
 import {
   describeFault,
   faultAdvice,
-  isLoginFault,
+  isAccessFault,
   renewCertificateAdvice,
 } from '../../../../core/ports/vault-health.ts';
 
@@ -21,7 +21,7 @@ export async function inspectFault(
   const active = replicas.find(({ state }) => state === 'active');
   if (active === undefined) return [];
   const fault = await vault.fault(call, 0);
-  if (fault === undefined || isLoginFault(fault)) return [];
+  if (fault === undefined || isAccessFault(fault)) return [];
   return [findings.error(describeFault(fault), fault.why, faultAdvice(fault, active, 'in-doctor'))];
 }
 

@@ -1,12 +1,11 @@
 /** Doctor checks for the bot's Vault policy. */
 
 import type { Call } from '../../../../core/async/call.ts';
-import type { Text } from '../../../../core/cards/card.ts';
 import { commandExample } from '../../../../core/cards/message.ts';
-import { shell } from '../../../../core/cards/shell-command.ts';
 import type { VaultMount, VaultPath } from '../../../../core/names/names.ts';
 import { type Finding, findingsFor, listSome, type MakeProblem } from '../../../../core/ports/doctor.ts';
 import { credentialsPath, type StaticRole } from '../../../../core/ports/vault.ts';
+import { writePolicyFix } from '../../../../core/ports/vault-health.ts';
 import { count } from '../../../../core/text.ts';
 import { parseResponse, queryInfo, responseError } from '../errors.ts';
 import { raftPath } from '../raft.ts';
@@ -131,12 +130,6 @@ const adminPaths = [
 
 /** The `default` policy allows these paths. The bot doesn't need them, but they give no access to other values. */
 const defaultPolicyPaths = ['cubbyhole/chatelaine', 'sys/wrapping/wrap', 'sys/tools/random'];
-
-/** The suggested fix for policy findings: reapply the policy from manifests/vault. */
-export const writePolicyFix = [
-  shell`bao policy write chatelaine manifests/vault/chatelaine.hcl`,
-  '. If you restricted the policy to certain paths, keep those restrictions.',
-] satisfies Text;
 
 function findExcess({ mount, paths, staticRoles, capabilitiesOn }: Scope): readonly Finding[] {
   const all = [...paths, examplePath];

@@ -17,6 +17,7 @@ const order = [
   ['warning', { isAtRisk: true }],
   ['urgent-work', { open: [leak] }],
   ['unread-path', { hasUnreadPath: true }],
+  ['outage', { outage: { code: 'sync-down' } }],
   ['neutral-doubt', { hasNeutralDoubt: true }],
   ['complete', {}],
 ];

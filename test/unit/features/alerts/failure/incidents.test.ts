@@ -319,3 +319,14 @@ test('an alert about a lost value doesn’t offer to generate one', () => {
   expect(lines[0]).toContain('its Secret likely has the last copy');
   expect(actions.map(({ label }) => label)).toEqual(['Status']);
 });
+
+test('an incident isn’t dated from an earlier failure that had another cause', () => {
+  const check = (state: FailureState, minutes: number, ...failures: string[]): FailureState =>
+    updateFailures(
+      state,
+      { at: start + minutes * minute, failures: failures.map(failure), hasSealIncident: false },
+      rules,
+    );
+  const after = check(check(initialFailureState, 2, 'home/mealie renamed 0'), 30, 'home/mealie denied 0');
+  expect(after.incidents.map(({ since }) => (Date.parse(since) - start) / minute)).toEqual([0, 30]);
+});

@@ -204,8 +204,8 @@ describe('after an unseal', () => {
     expect(cluster.marks).not.toContain('media/app-29');
   });
 
-  test('ExternalSecrets that still fail are listed, with the reason and what to do', async () => {
-    await start({ stableMs: 200 });
+  test('ExternalSecrets that still fail are listed with the reason, until they recover', async () => {
+    await start();
     world.startReplica('first');
     await sealAll();
     const denied = { state: 'failed', reason: { code: 'sync-failed', cause: 'permission-denied' } } as const;
@@ -213,10 +213,26 @@ describe('after an unseal', () => {
     unsealAll();
     await saying('13 of 14 ExternalSecrets recovered within ');
     expect(says(world.messages[0])).toContain('media/app-3: permission denied');
-    expect(says(world.messages[0])).toContain('Then run /secret sync media/app-3');
+    expect(world.messages[0]?.cards.at(-1)?.actions?.[0]?.command.name).toBe('secret status');
     expect(world.messages[0]?.cards.at(-1)?.state).toBe('warning');
     expect(cluster.asked.filter((each) => each.startsWith('media/app-3 ')).length).toBeGreaterThanOrEqual(3);
     expect(cluster.asked.filter((each) => each.startsWith('media/app-2 '))).toHaveLength(1);
+    cluster.add(externalSecret('media/app-3', ['media/app-3#key'], { ready: well }));
+    await saying('14 of 14 ExternalSecrets recovered within ');
+    expect(world.messages[0]?.cards.at(-1)?.state).toBe('success');
+  });
+
+  test('a message that is no longer updated doesn’t stay orange', async () => {
+    await start({ stableMs: 200 });
+    world.startReplica('first');
+    await sealAll();
+    cluster.outcomes.set('media/app-3', {
+      state: 'failed',
+      reason: { code: 'sync-failed', cause: 'path-missing' },
+    });
+    unsealAll();
+    await saying('not everything synced again at once');
+    expect(world.messages[0]?.cards.at(-1)?.state).toBe('info');
   });
 
   test('ExternalSecrets that failed long before are left alone', async () => {

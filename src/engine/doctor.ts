@@ -87,7 +87,7 @@ function unsignedFinding(unsigned: readonly Problem[] | undefined): Finding {
     'some Leases contain records that this bot didn’t sign. They aren’t trusted, and an unsigned freeze record blocks all changes',
     listSome(unsigned.map(({ lease }) => lease.name)),
     [
-      'This happens after a restore from a backup or an upgrade from an older release, if a signing key was removed too early, or if someone else can write Leases in the bot’s namespace. To review the records, run ',
+      'This happens after a restore from a backup or an upgrade, if a signing key was removed too early, or if someone else can write Leases in the bot’s namespace. To review the records, run ',
       { code: 'chatelaine migrate' },
       '.',
     ],

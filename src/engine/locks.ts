@@ -118,7 +118,7 @@ function isSameRequest(holder: JournalEntry, { actor, kind, locks }: JournalEntr
 function rejectedHolderError(lock: Lock, rejected: RejectedRecord): ChatelaineError {
   const wait =
     rejected.problem === 'unsigned'
-      ? 'An older Chatelaine release may still be running that operation, so try again in a few minutes.'
+      ? 'Another Chatelaine process may still be running that operation, so try again in a few minutes.'
       : 'If an upgrade is in progress, try again when it has finished.';
   return new ChatelaineError({
     code: 'record-rejected',

@@ -8,7 +8,6 @@ export const StoredSettings = z.strictObject({
   syncSeconds: z.number(),
   rolloutSeconds: z.number(),
   endsOutagesEarly: z.boolean().optional(),
-  /** The defaults are for journals from earlier releases. */
   settleSeconds: z.number().default(30),
   watchSeconds: z.number().default(0),
 });

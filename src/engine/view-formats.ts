@@ -2,10 +2,7 @@
 
 import type { ViewName } from '../core/ports/fleet.ts';
 
-/**
- * A record that names a cluster or mount (`view`) is written in format 2, which older releases refuse to read. They
- * would otherwise ignore the field, and run the work against their only Vault.
- */
+/** A record that names a cluster or mount (`view`) has format 2, because ignoring that field would change another Vault. */
 export const viewFormats = {
   newest: 2,
   of: ({ view }: { readonly view?: ViewName | undefined }): number => (view === undefined ? 1 : 2),

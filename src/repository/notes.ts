@@ -24,9 +24,6 @@ export function storedNotes(all: readonly Note[]): StoredNotes {
   return { notes: kept.map(toText), ...(mergeWarnings.length > 0 && { mergeWarnings }) };
 }
 
-/** How releases without `mergeWarnings` marked such a note. It is part of their format, and must not change. */
-const oldMarker = 'Before you merge: ';
-
-export function notesAfterMerge({ notes, mergeWarnings }: StoredNotes): readonly string[] {
-  return notes.filter((note) => !(mergeWarnings?.includes(note) ?? note.startsWith(oldMarker)));
+export function notesAfterMerge({ notes, mergeWarnings = [] }: StoredNotes): readonly string[] {
+  return notes.filter((note) => !mergeWarnings.includes(note));
 }

@@ -324,5 +324,5 @@ async function kept(): Promise<string> {
 
 async function healed(): Promise<boolean> {
   const { incidents } = JSON.parse(await kept());
-  return incidents.at(-1)?.healing?.endedAt !== undefined;
+  return incidents.at(-1)?.resync?.endedAt !== undefined;
 }

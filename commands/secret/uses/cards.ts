@@ -26,7 +26,7 @@ import { formatObjectName, type KeyName } from '../../../src/core/names/names.ts
 import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { newUserPath } from '../../../src/core/ports/vault.ts';
 import { reconcilerOf } from '../../../src/core/ports/workloads.ts';
-import { describeReason } from '../../../src/core/reasons/reason.ts';
+import { describeReason, describeReasonOf } from '../../../src/core/reasons/reason.ts';
 import { listKeys, nameOrCount } from '../../../src/core/text.ts';
 import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
 
@@ -186,7 +186,7 @@ function onRotation(reader: SyncedSecret, planned: readonly ReaderProgress[]): s
   const name = formatObjectName(reader);
   const plan = planned.find((each) => formatObjectName(each) === name);
   if (plan === undefined) return 'would not be touched, because its Secret wouldn’t change';
-  if (plan.why !== undefined) return plan.why;
+  if (plan.reason !== undefined) return describeReason(plan.reason);
   const [unverifiable] = reader.unverifiable;
   return unverifiable === undefined
     ? 'would be synced and verified'
@@ -201,7 +201,8 @@ function otherLines(others: readonly OtherHolder[]): readonly string[] {
   ];
 }
 
-function databaseLine({ server, user, operator, why }: DatabaseUserProgress): string {
+function databaseLine({ server, user, operator, reason }: DatabaseUserProgress): string {
+  const why = describeReasonOf({ reason });
   return `The ${server} user ${user} logs in with this secret${why === undefined ? `. During a rotation, ${operator} would update the password in the database.` : `: ${why}`}`;
 }
 
@@ -233,7 +234,7 @@ function consumerLine(consumer: ConsumerProgress): string {
     reloader: 'would be restarted by Reloader',
     flux: 'would be reconciled automatically by Flux',
     kubelet: 'would start without a restart',
-    nobody: consumer.why ?? 'would not be restarted',
+    nobody: describeReasonOf(consumer) ?? 'would not be restarted',
   };
   const how = consumer.uses.join(', ') || 'Reloader annotation';
   const note = consumer.outdated === false ? ', although it only uses other keys of the Secret' : '';

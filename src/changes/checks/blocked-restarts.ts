@@ -1,7 +1,7 @@
 /** Leaves a workload running if it only mounts the value, and the cluster would reject or revert its restart. */
 
 import { isRereadingUnknown } from '../../core/ports/workloads.ts';
-import { type Reason, withClause } from '../../core/reasons/reason.ts';
+import type { Reason } from '../../core/reasons/reason.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { allConsumers } from '../delivery/plan/recipients.ts';
 import { type ConsumerProgress, type DeliveryState, formatWorkload } from '../delivery/state.ts';
@@ -33,9 +33,7 @@ export async function withBlockedRestartsSkipped(
   const consumers = delivery.consumers.map(async (each): Promise<ConsumerProgress> => {
     const onlyMounts = each.by === 'bot' && each.uses.every((use) => use === 'volume');
     const reason = onlyMounts && (each.isServer || mayReread(each)) ? await findObstacle(each) : undefined;
-    return reason === undefined
-      ? each
-      : { ...each, by: 'nobody', state: 'skipped', outdated: true, ...withClause(reason) };
+    return reason === undefined ? each : { ...each, by: 'nobody', state: 'skipped', outdated: true, reason };
   });
   return { ...delivery, consumers: await Promise.all(consumers) };
 }

@@ -114,7 +114,7 @@ async function checkSetInEveryCluster(
     (key) => saved.get(key) !== 'external' && isSetInAnyDatabase(key, source.databases),
   );
   for (const key of passwords.filter((each) => existing.includes(each))) {
-    // Older releases change a location without withdrawing the confirmation.
+    // A confirmation may have outlasted a change of the location.
     const confirmed = saved.get(key) === 'vault-only' ? readConfirmedClusters(metadata, key) : [];
     const clusters = await findClustersThatOnlyRead(context, source, key);
     const [cluster, ...others] = clusters.filter((name) => !confirmed.includes(name));

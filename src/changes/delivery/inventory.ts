@@ -3,7 +3,7 @@
 import { formatObjectName } from '../../core/names/names.ts';
 import { isReconciled } from '../../core/ports/workloads.ts';
 import { isPodReason } from '../../core/reasons/pods.ts';
-import { type Reason, reasonOf } from '../../core/reasons/reason.ts';
+import type { Reason } from '../../core/reasons/reason.ts';
 import { isWorkloadDoubt } from '../../core/reasons/workloads.ts';
 import type { Holder, HolderState, Inventory } from '../verdict/inventory.ts';
 import { isSuccess } from '../verdict/verdict.ts';
@@ -66,7 +66,7 @@ export function deliveryInventory(progress: Progress & SeenInVault): Inventory {
 }
 
 function findingOf(item: ItemProgress): Omit<Holder, 'type' | 'name'> {
-  return { namespace: item.namespace, ...findings[item.state], reason: reasonOf(item) };
+  return { namespace: item.namespace, ...findings[item.state], reason: item.reason };
 }
 
 export function readerHolder(reader: ReaderProgress): Holder {
@@ -115,9 +115,9 @@ export function isUnready({ state, reason }: ConsumerProgress): boolean {
   return (state === 'failed' || state === 'late') && !isPodReason(reason) && !keepsOldPods.has(reason?.code);
 }
 
-/** Earlier releases stored no reason, and left out `why` for a finished rollout without pods. */
-function hasNoPods({ kind, reason, why }: ConsumerProgress): boolean {
-  return reason?.code === 'rolled-out' ? reason.replicas === 0 : why === undefined && !isReconciled(kind);
+/** A finished rollout without a reason had no pods to describe. */
+function hasNoPods({ kind, reason }: ConsumerProgress): boolean {
+  return reason === undefined ? !isReconciled(kind) : reason.code === 'rolled-out' && reason.replicas === 0;
 }
 
 function otherState(other: OtherHolder): HolderState {
@@ -130,7 +130,7 @@ export function otherHolder(other: OtherHolder): Holder {
   const { kind, namespace, name } = other;
   const state = otherState(other);
   const label = namespace === undefined ? name : `${namespace}/${name}`;
-  return { type: 'other', name: `${kind} ${label}`.trim(), namespace, state, reason: reasonOf(other) };
+  return { type: 'other', name: `${kind} ${label}`.trim(), namespace, state, reason: other.reason };
 }
 
 /**

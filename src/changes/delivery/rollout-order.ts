@@ -3,7 +3,6 @@
 import { type Focus, locate } from '../../core/names/locate.ts';
 import type { ClusterName } from '../../core/names/names.ts';
 import { clusterKind } from '../../core/ports/other-holders.ts';
-import { withClause } from '../../core/reasons/reason.ts';
 import type { SkipCause } from '../../core/reasons/skips.ts';
 import { narrowContext } from '../../engine/child.ts';
 import type { StepContext } from '../../engine/operation.ts';
@@ -130,7 +129,7 @@ function holdBack(context: StepContext<DeliveryState>, failed: ClusterName | und
   context.update({
     readers: readers.map((each) =>
       isUnfinished(each)
-        ? { ...each, state: 'skipped', ...withClause({ code: 'sync-skipped', cause }), isHeldBack: true }
+        ? { ...each, state: 'skipped', reason: { code: 'sync-skipped', cause }, isHeldBack: true }
         : each,
     ),
     consumers: consumers.map((each) => (isUnfinished(each) ? skipRestart(each, cause) : each)),

@@ -4,7 +4,7 @@ import { formatObjectName } from '../../core/names/names.ts';
 import type { SecretLocation } from '../../core/ports/other-holders.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Workload } from '../../core/ports/workloads.ts';
-import { type Reason, withSentence } from '../../core/reasons/reason.ts';
+import type { Reason } from '../../core/reasons/reason.ts';
 import { count } from '../../core/text.ts';
 import { otherHolder } from './inventory.ts';
 import { narrowToKeys } from './plan/affected-workloads.ts';
@@ -38,7 +38,7 @@ export async function findUnusedSecrets(
     return {
       ...secret,
       state: needsRestart(reason) ? 'unverifiable' : 'unaffected',
-      ...withSentence(reason),
+      reason,
       syncedBy: creators.map(formatObjectName),
     };
   });
@@ -48,7 +48,7 @@ export async function findUnusedSecrets(
   const name = count(rest.length, 'more Secret');
   return [
     ...holders.slice(0, maxSecrets),
-    { kind: '', name, state: 'unaffected', ...withSentence({ code: 'no-workload-found' }), syncedBy },
+    { kind: '', name, state: 'unaffected', reason: { code: 'no-workload-found' }, syncedBy },
   ];
 }
 

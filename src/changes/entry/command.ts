@@ -67,7 +67,7 @@ export function commandFromFacts(
   return { ...shell`chatelaine write ${words}`, copiesFrom: line.source?.kind };
 }
 
-/** Returns the arguments of a stored command. A journal of an earlier release has a shell program instead of a line. */
+/** Returns the arguments of a stored command, unless it is another program than `chatelaine write`. */
 export function storedWriteWords(command = ''): readonly string[] | undefined {
   const [program, subcommand, ...words] = command.split(' ');
   return program === 'chatelaine' && subcommand === 'write' ? words : undefined;

@@ -3,7 +3,6 @@
 import { z } from 'zod';
 import { VaultPath } from '../../core/names/names.ts';
 
-/** Release 0.7.0 ignores it, and takes any new version. */
 export const EntryProgress = z.strictObject({
   /** The new versions that may be this request's. */
   seen: z.array(z.strictObject({ path: VaultPath, version: z.int() })),

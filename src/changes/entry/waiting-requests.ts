@@ -13,7 +13,7 @@ const Paths = z.object({ paths: z.array(Write) });
 
 const absent = z.undefined().optional();
 
-/** By the kind of operation. Each only matches a state that still waits, also one of an earlier release. */
+/** By the kind of operation. Each only matches a state that still waits. */
 const awaitedWrites: Readonly<Record<string, z.ZodType<z.infer<typeof Paths>>>> = {
   'set-by-hand': Write.extend({ write: z.object({ version: absent }) }).transform((each) => ({
     paths: [each],

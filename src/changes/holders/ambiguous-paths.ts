@@ -1,7 +1,9 @@
 /** Keeps a key unverified if a login check or an issuer may have been meant for it, and didn't apply. */
 
+import { sentence } from '../../core/cards/card.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { SecretMetadata } from '../../core/ports/vault.ts';
+import { describeReasonOf } from '../../core/reasons/reason.ts';
 import type { AddNote } from '../../core/request-notes.ts';
 import type { Ports } from '../../engine/operation.ts';
 import { findUnverifiedWrites } from '../../keys/metadata/unverified-writes.ts';
@@ -35,5 +37,6 @@ export function noteAmbiguousPaths(
   context: Pick<Ports, 'worker'> & { readonly addNote?: AddNote | undefined },
   change: { readonly path: VaultPath; readonly keys: readonly KeyName[] },
 ): void {
-  for (const { why } of findAmbiguousPaths(context, change)) context.addNote?.('entry-not-applied', why);
+  for (const holder of findAmbiguousPaths(context, change))
+    context.addNote?.('entry-not-applied', sentence(describeReasonOf(holder) ?? ''));
 }

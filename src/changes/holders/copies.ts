@@ -71,7 +71,7 @@ export async function findCopiesSince(
 
 /**
  * Finds the possible copies of every value that the bot has replaced. Only that of a leaked value prevents success. The
- * others are stored as `unaffected`, which is the only state that lets earlier releases record the delivery.
+ * others are stored as `unaffected`, so that the delivery is recorded.
  */
 export async function findLastingCopies(
   context: Context,

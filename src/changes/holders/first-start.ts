@@ -55,7 +55,7 @@ export function findUnverifiedFirstStart(
   { path, metadata }: { readonly path: VaultPath; readonly metadata: SecretMetadata },
 ): readonly OtherHolder[] {
   const states = keyStatesOf(setupOf(context, path), metadata);
-  // Release 0.3.0 records nothing about such a key, except that its write is unverified.
+  // A key may have no evidence, except that its write is unverified.
   const written = findUnverifiedWrites(metadata)?.keys.filter(
     (key) => !states.some((each) => each.key === key && each.isFollowed),
   );

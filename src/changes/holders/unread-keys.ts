@@ -3,7 +3,6 @@
 import { fallBackTo } from '../../core/async/interruption.ts';
 import { formatPlainName } from '../../core/names/locate.ts';
 import type { VaultPath } from '../../core/names/names.ts';
-import { withSentence } from '../../core/reasons/reason.ts';
 import { type AddedKey, readAddedKeys } from '../../keys/metadata/added-keys.ts';
 import type { StoredEntries } from '../../keys/metadata/lists.ts';
 import { findLeaves, readKeyTree } from '../../keys/selection/nested.ts';
@@ -47,6 +46,6 @@ export async function findUnreadAddedKeys(
     kind: '',
     name: key,
     state: 'stale',
-    ...withSentence({ code: 'added-key-unread', key }),
+    reason: { code: 'added-key-unread', key },
   }));
 }

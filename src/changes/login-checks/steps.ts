@@ -6,7 +6,6 @@ import { settleAll } from '../../core/async/promises.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
 import { locate, noFocus } from '../../core/names/locate.ts';
 import { isReconciled } from '../../core/ports/workloads.ts';
-import { withClause } from '../../core/reasons/reason.ts';
 import type { SkipCause } from '../../core/reasons/skips.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { loginChecksAt } from '../../keys/selection/login-checks.ts';
@@ -220,7 +219,7 @@ export function holdBack(
 ): Promise<void> {
   const { readers, consumers, databaseUsers } = context.state;
   const cause: SkipCause = { code };
-  const skipped = { state: 'skipped', ...withClause({ code: 'sync-skipped', cause }) } as const;
+  const skipped = { state: 'skipped', reason: { code: 'sync-skipped', cause } } as const;
   return context.save({
     readers: readers.map((each) => (isUnfinished(each) ? { ...each, ...skipped } : each)),
     databaseUsers: databaseUsers.map((each) => (isUnfinished(each) ? { ...each, ...skipped } : each)),

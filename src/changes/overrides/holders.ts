@@ -6,7 +6,6 @@ import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { runsPods, type Workload } from '../../core/ports/workloads.ts';
 import { findFirstStartApp } from '../../core/products/first-start.ts';
 import { findServerKind } from '../../core/products/products.ts';
-import { withSentence } from '../../core/reasons/reason.ts';
 import { upperSnakeCase } from '../../core/text.ts';
 import { noEntries } from '../../keys/metadata/lists.ts';
 import { isOwnValue } from '../../keys/metadata/own-values.ts';
@@ -49,8 +48,8 @@ export async function findOverrideHolders(context: Context, write: Write): Promi
     const by = each.by?.secret;
     const isDeliberate = isFromOtherPath(context, each, path) && !isServer(each) && isReceivedElsewhere(each);
     if (isDeliberate || isOwnValue(metadata, toOwnValue(view, each))) {
-      const reason = withSentence({ code: 'own-value', variable, by, isConfirmed: !isDeliberate });
-      return { kind, namespace, name, state: 'unaffected', ...reason };
+      const reason = { code: 'own-value', variable, by, isConfirmed: !isDeliberate } as const;
+      return { kind, namespace, name, state: 'unaffected', reason };
     }
     const confirm = { target: formatFullName(view, reader), path, workload: `${kind.toLowerCase()}/${name}` };
     const secret = reader.targetSecret;

@@ -2,7 +2,7 @@
 
 import { formatObjectName, type KeyName } from '../../core/names/names.ts';
 import type { SyncedSecret, VaultWrite } from '../../core/ports/secret-sync.ts';
-import { type Reason, withSentence } from '../../core/reasons/reason.ts';
+import type { Reason } from '../../core/reasons/reason.ts';
 import { issuerEntriesAt } from '../../keys/selection/issuer-entries.ts';
 import { findUndismissedLeaks } from '../../keys/state/leaks-in-use.ts';
 import { keyStateOf, keyStatesOf, setupOf } from '../../keys/state/read.ts';
@@ -38,11 +38,11 @@ export async function findOtherStoreHolders(
     namespace,
     name,
     state: risk === undefined ? 'unaffected' : 'unverifiable',
-    ...withSentence({
+    reason: {
       code: 'other-store-may-override',
       target: formatObjectName({ namespace, name }),
       risk,
-    }),
+    },
   }));
 }
 

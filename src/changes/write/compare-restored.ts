@@ -4,7 +4,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { decisionCall } from '../../core/async/decision.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
-import { withSentence } from '../../core/reasons/reason.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { type OtherHolder, unverifiableHolder } from '../delivery/state.ts';
 import type { VersionState } from './state.ts';
@@ -33,7 +32,7 @@ export async function compareRestored(
   return attempt(context.call, async () => {
     const [actual, expected] = await Promise.all([keysOf(written), keysOf(restores)]);
     if (isDeepStrictEqual(actual, expected)) return undefined;
-    return { ...entry, state: 'stale', ...withSentence({ code: 'rollback-differs', restores }) };
+    return { ...entry, state: 'stale', reason: { code: 'rollback-differs', restores } };
   }).recover((error) =>
     unverifiableHolder({
       ...entry,

@@ -86,8 +86,8 @@ const timeoutMs = 20_000;
 
 /**
  * Records what a write has delivered, once it has checked the path's leaks. Safe to repeat. The version itself only counts
- * as verified once every key has reached all its holders, also those of earlier writes, because `status`, `sync` and earlier
- * releases take it to mean that.
+ * as verified once every key has reached all its holders, also those of earlier writes, because `status` and `sync`
+ * take it to mean that.
  */
 export async function recordDelivery(context: StepContext<VersionState>): Promise<void> {
   const progress = context.state;

@@ -71,7 +71,7 @@ export const versionFields = {
   hasNoEarlierWrite: z.literal(true).optional(),
   /** Set if an undo of this write has to name its version. */
   hasNoDefaultUndo: z.literal(true).optional(),
-  /** It only changes the result's advice, so 0.8.0 may ignore it. */
+  /** It only changes the result's advice. */
   undoRestoresLeak: z.literal(true).optional(),
   /** Set if the write replaces a leaked value, which mustn't wait for a slow check. */
   replacesLeak: z.literal(true).optional(),

@@ -80,8 +80,6 @@ export const loginCheckReasons = {
       target: z.string().optional(),
       path: z.string(),
       key: z.string(),
-      /** Only release 0.3.0 writes and shows this. */
-      entry: z.object({ list: z.enum(['issuers', 'checks']), yaml: z.string() }).optional(),
     },
     ({ app, path, target = path, key }) => ({
       complete: `${app} may read ${key} only at its first start. If so, it keeps accepting the old password and refuses the new one. No login was tested. If its chart resets the password at every start, confirm that once with ${commandExample('secret policy', { target, properties: [key], path, location: 'vault-only', confirm: true })}`,

@@ -109,13 +109,11 @@ export const podReasons = {
     (reason) =>
       `${describePodProblem(reason.problem, ' yet')}${reason.serving === 0 ? ', and no pod is serving' : ''}`,
   ),
-  /** The new pods are ready, and have to keep running for the settle time. Only the previous release reads `isProbed`. */
-  settling: withParameters(
-    { seconds: z.int(), isProbed: z.boolean(), terminating: z.string().optional() },
-    (reason) =>
-      reason.terminating === undefined
-        ? `checking that the new pods keep running for ${reason.seconds} s`
-        : `waiting for old pod ${reason.terminating} to finish terminating`,
+  /** The new pods are ready, and have to keep running for the settle time. */
+  settling: withParameters({ seconds: z.int(), terminating: z.string().optional() }, (reason) =>
+    reason.terminating === undefined
+      ? `checking that the new pods keep running for ${reason.seconds} s`
+      : `waiting for old pod ${reason.terminating} to finish terminating`,
   ),
   /**
    * `isLaterPod` is set if the pod was created after the rollout had been verified. `staysVerified` is set too if the
@@ -142,9 +140,9 @@ export const podReasons = {
     { newest: z.int() },
     ({ newest }) => `this version is no longer the newest, so a later pod’s failure may be due to v${newest}`,
   ),
-  /** The controller created no new pod, for example because of a quota. Only the previous release reads `excuse`. */
+  /** The controller created no new pod, for example because of a quota. */
   'pods-not-created': withParameters(
-    { ...failure, refusal: CreationRefusal.optional(), excuse: Excuse.optional() },
+    { ...failure, refusal: CreationRefusal.optional() },
     (reason) => `${describeNotCreated(reason)}, and ${describeServing(reason.serving)}`,
   ),
   /** The API server refuses the new pods, but that isn't known to have broken anything. */

@@ -4,7 +4,7 @@
  */
 
 import { z } from 'zod';
-import { capitalise, sentence } from '../cards/card.ts';
+import { capitalise } from '../cards/card.ts';
 import type { ChatelaineError } from '../errors.ts';
 import { databaseReasons } from './databases.ts';
 import { externalSecretReasons } from './external-secrets.ts';
@@ -49,7 +49,7 @@ const reasons = {
       return { text, named: (names) => `The update of ${names} didn’t finish. ${capitalise(text)}` };
     },
   ),
-  /** A record has only the words, because another release wrote it. */
+  /** A journal has words without a code that this release knows. */
   'stored-text': withParameters({ text: z.string() }, ({ text }) => text),
 };
 
@@ -67,29 +67,11 @@ export function describeReason(reason: Reason): string {
   return clauseOf(phraseOf(reason));
 }
 
+/** Like `describeReason`, for a holder that may have none. */
+export function describeReasonOf({ reason }: { readonly reason?: Reason | undefined }): string | undefined {
+  return reason && describeReason(reason);
+}
+
 export function errorReason({ problem, next, cluster }: ChatelaineError): Reason {
   return { code: 'request-failed', error: problem, advice: next, cluster };
-}
-
-/** A reason in a record. `why` has its words, which the previous release needs. */
-interface ReasonFields {
-  readonly reason: Reason;
-  readonly why: string;
-}
-
-export function withClause(reason: Reason): ReasonFields {
-  return { reason, why: describeReason(reason) };
-}
-
-/** Like `withClause`, for records whose `why` is a sentence. */
-export function withSentence(reason: Reason): ReasonFields {
-  return { reason, why: sentence(describeReason(reason)) };
-}
-
-/**
- * Returns a record's reason, however its release worded it. The words only count if there is no code. That is safe,
- * because the previous release replaces or clears both fields together, and drops a code that it doesn't know.
- */
-export function reasonOf({ reason, why }: Partial<ReasonFields>): Reason | undefined {
-  return why === undefined ? undefined : (reason ?? { code: 'stored-text', text: why });
 }

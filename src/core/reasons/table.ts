@@ -24,11 +24,14 @@ export type ReasonIn<Table extends Rows> = {
     : { code: Code };
 }[keyof Table];
 
-/** The schema is built when it first parses a reason, because hundreds of options would slow down every start. */
+/**
+ * Ignores a parameter that the row doesn't have. The schema is built when it first parses a reason, because hundreds of
+ * options would slow down every start.
+ */
 export function schemaOfReasons<Table extends Rows>(table: Table): z.ZodType<ReasonIn<Table>> {
   return z.lazy(() => {
     const options = Object.entries(table).map(([code, row]) =>
-      z.strictObject({ code: z.literal(code), ...(hasParameters(row) && row.parameters) }),
+      z.object({ code: z.literal(code), ...(hasParameters(row) && row.parameters) }),
     );
     return z.discriminatedUnion('code', options as never);
   });

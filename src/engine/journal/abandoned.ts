@@ -1,8 +1,8 @@
 /**
- * Decides whether an operation has stopped, if its journal is unsigned, as those of older releases are.
+ * Decides whether an operation has stopped, if its journal is unsigned, for example after its signing key was replaced.
  *
- * This release never resumes such an operation, so its locks would be held forever. But they can't simply be taken:
- * during an upgrade, a pod of the older release may still be working on it.
+ * The bot never resumes such an operation, so its locks would be held forever. But they can't simply be taken:
+ * a pod with another key may still be working on it.
  */
 
 import type { Call } from '../../core/async/call.ts';

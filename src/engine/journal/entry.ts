@@ -48,7 +48,7 @@ export const JournalEntry = z.strictObject({
   view: ViewName.optional(),
   /** Where the operation differs from what the requester typed. */
   notes: z.array(StoredNote).optional(),
-  /** Release 0.6.0 leaves them out. */
+  /** Absent if the work wasn't planned through the gate. */
   answers: ConfirmedFindings.optional(),
   state: z.record(z.string(), z.unknown()),
 });

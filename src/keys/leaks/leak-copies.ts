@@ -53,7 +53,7 @@ export async function findCopiedLeaks(
   const searches = [...new Set(paths)].map((path) => findInPath(source, path, keys, record.reportedAt));
   const all = (await Promise.all(searches)).flat();
   const found = all.filter((each) => each.next !== undefined);
-  // Release 0.6.0 closed a leak without either question, and its record may still be there.
+  // A record without `unused` may be left over from a leak that was closed without either question.
   if (record.unused === undefined)
     return { found: found.filter(({ next }) => next !== 'confirm'), checked: keys, gaps: [] };
   return { found, checked: keys, gaps: keys.filter((key) => !all.some((each) => each.key === key)) };

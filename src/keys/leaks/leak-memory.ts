@@ -45,7 +45,6 @@ const LeakMemory = z.strictObject({
 
 type LeakMemory = z.infer<typeof LeakMemory>;
 
-/** It isn't a `leak` record, which releases up to 0.6.0 delete once the metadata lacks the leak. */
 export const leakMemory: RecordKind<LeakMemory> = {
   name: 'past-leaks',
   schema: LeakMemory,

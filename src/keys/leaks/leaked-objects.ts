@@ -11,7 +11,6 @@ import { type RejectedRecord, rejectedError } from '../../engine/records/rejecte
 import { isFromTerminal } from '../../engine/records/signature.ts';
 
 const StoredLeak = z.strictObject({
-  /** Release 0.4.0 can't read a `kv-path`, nor 0.9.0 the kinds after it. Both say that their to-do list may be incomplete. */
   kind: z.enum([
     'static-role',
     'dynamic-role',
@@ -38,9 +37,9 @@ const StoredLeak = z.strictObject({
   path: VaultPath.optional(),
   /** Its keys whose leaks were open when it was last read. For any other kind, those that the report named. */
   keys: z.array(KeyName).optional(),
-  /** The keys whose leaked value was then still the newest one, revoked or not. Release 0.5.0 drops this. */
+  /** The keys whose leaked value was then still the newest one, revoked or not. If absent, any of its keys may have it. */
   unreplaced: z.array(KeyName).optional(),
-  /** Those of them that a person has confirmed no app uses. Absent until a release after 0.6.0 has seen the leak open. */
+  /** Those of them that a person has confirmed no app uses. If absent, the record may be left over from a closed leak. */
   unused: z.array(KeyName).optional(),
   /** When the KV path was created, which tells it from a later one with its name. */
   createdAt: z.string().max(60).optional(),

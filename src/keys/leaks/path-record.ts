@@ -20,7 +20,6 @@ export interface LeakAnswers {
   readonly unused?: readonly KeyName[];
 }
 
-/** A record from an earlier release doesn't say, so any of its keys may still have the leaked value. */
 function unreplacedKeys({ keys, unreplaced = keys }: LeakedPathRecord): readonly KeyName[] {
   return unreplaced;
 }
@@ -87,7 +86,7 @@ export function isAnsweredBy(
 ): boolean {
   const { createdAt, keys } = record;
   if (createdAt !== undefined && createdAt !== (metadata.createdTime ?? createdAt)) return false;
-  // Release 0.6.0 may have left its record behind after a withdrawal. `findOpenFacts` covers its other leaks.
+  // A record without `unused` may be left over from a withdrawal. `findOpenFacts` covers it if it isn't.
   if (record.unused === undefined && memory !== undefined) return true;
   return [...keys, ...keysInUse(record)].every((key) => withdrawn.includes(key) || isReported(metadata, key));
 }
@@ -102,7 +101,7 @@ export function findLeftoverReport(
   return isSamePath && keys.length > 0 ? { at: record.reportedAt, keys } : undefined;
 }
 
-/** Release 0.6.0 marks no leak as open, and its record may be outdated. It counts if nothing can have replaced the value. */
+/** A record without `unused` has no leak marked as open, and may be outdated. It counts if nothing can have replaced the value. */
 export function findOpenFacts(
   record: LeakedPathRecord,
   metadata: SecretMetadata,

@@ -12,6 +12,7 @@ import {
   roomForList,
   type StoredEntries,
 } from './lists.ts';
+import { upgradeMetadata } from './upgrade.ts';
 import { readPreviousVerifiedVersion, readVerifiedVersion } from './versions.ts';
 
 const ActorId = z
@@ -73,10 +74,8 @@ export function readChanges({ custom }: StoredEntries): ReadonlyMap<number, Vers
 
 const decodeChanges = decodedOnce((custom): ReadonlyMap<number, VersionChange> => {
   const changes = new Map<number, VersionChange>();
-  for (const [name, text] of entriesWithVerified(custom)) {
+  for (const [name, text] of entriesWithVerified(upgradeMetadata(custom))) {
     const fields = new URLSearchParams(text);
-    // Releases up to 0.4.0 set this on every first version, although nothing can have leaked before it.
-    if (versionOf(name) === 1) fields.delete('isAfterLeak');
     const change = VersionChange.safeParse({
       ...Object.fromEntries(fields),
       keys: fields.getAll('keys'),

@@ -55,7 +55,7 @@ export function dateInVersion(metadata: Dated, key: string, version: number): Va
   const entry = replaced?.entry ?? readEntries(metadata.custom, rotatedKey).get(key);
   const { last = '', by } = parseEntry(entry) ?? {};
   const at = Date.parse(last);
-  // The entry is a later value's if an earlier release replaced the key, or if there was no room for the old date.
+  // The entry is a later value's if the old date wasn't kept, for example for lack of room.
   const isLater =
     by === undefined
       ? at > Date.parse(createdTimeOf(metadata, version) ?? '')
@@ -84,8 +84,8 @@ function lastOutsideWrite(metadata: Dated, after: number, upTo: number): string 
 }
 
 /**
- * Returns when any key last changed. A copy has the date of its original, unless an earlier release restored it, because
- * an upgrade must not make a policy due sooner.
+ * Returns when any key last changed. A copy has the date of its original, if the restore has recorded the old
+ * dates. Without them, that date would make a policy due sooner than it was shown to be.
  */
 export function dateOfPath(metadata: Dated, version = metadata.currentVersion): ValueDate | undefined {
   const hasOldDates = readReplaced(metadata.custom).some((each) => each.version === version);

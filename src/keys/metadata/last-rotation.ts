@@ -12,7 +12,7 @@ export function hasGeneratedValue(metadata: Dated, key: KeyName): boolean {
   if (readRecipe(metadata, key) === undefined) return false;
   const version = readFirstVersions(metadata, key)(metadata.currentVersion);
   const action = readChanges(metadata).get(version)?.action;
-  // Early releases recorded no actions.
+  // The history may lack the version.
   return action === undefined
     ? !hasOutsideWrites(metadata, version - 1, version)
     : action === 'rotate' || action === 'create';

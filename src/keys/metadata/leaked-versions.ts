@@ -10,7 +10,7 @@ import { maxEntryBytes, type StoredEntries } from './lists.ts';
 const leakedKey = 'chatelaine-leaked';
 
 /**
- * Earlier releases need the mark to move to a restored copy. This entry keeps the versions in between clean: `v7,v9`
+ * The mark moves to a restored copy. This entry keeps the versions in between clean: `v7,v9`
  * means that the report covered v7 and earlier, and that v9 is a copy.
  */
 const copiesKey = 'chatelaine-leaked-copies';
@@ -25,8 +25,7 @@ const movedKey = 'chatelaine-leaked-moved';
 
 /**
  * Limits the mark to the keys that were reported: `v7:v3:token,api-key` means that the mark at v7 is about those keys,
- * and about every key up to v3. Earlier releases ignore this entry, and so warn about every key. It has no effect once
- * a report of the whole path has moved the mark.
+ * and about every key up to v3. It has no effect once a report of the whole path has moved the mark.
  */
 const keysKey = 'chatelaine-leaked-keys';
 
@@ -164,7 +163,7 @@ export function finishedDeletionPatch(entries: StoredEntries): MetadataPatch {
     : {};
 }
 
-/** Empty if there was none. Undefined if an earlier release has moved the mark. */
+/** Empty if there was none. Undefined if the entry is about another mark. */
 function readEarlierMark(entries: StoredEntries): string | undefined {
   const [to, from] = entries.custom[movedKey]?.split(':') ?? [];
   return to === `v${readMarks(entries)[0]}` ? from : undefined;
@@ -188,7 +187,7 @@ function readMarks({ custom }: StoredEntries): readonly number[] {
   const mark = custom[leakedKey];
   if (mark === undefined) return [];
   const listed = custom[copiesKey]?.split(',') ?? [];
-  // An earlier release moves the mark without updating the list.
+  // The list only counts if it ends with the mark.
   const names = listed.at(-1) === mark ? listed : [mark];
   const versions = names.map((name) => Number(/^v(\d{1,9})$/.exec(name)?.[1]));
   return versions.some(Number.isNaN) ? [Number.POSITIVE_INFINITY] : versions;

@@ -8,10 +8,7 @@ import type { MetadataPatch } from '../../core/ports/vault.ts';
 import { boundedListPatch } from './bounded-lists.ts';
 import { readEntries, readList, type StoredEntries, splitEntry } from './lists.ts';
 
-/**
- * Each entry has the form `token=v8|accepted|refused|2027-03-01T09:30:00Z|1f3a9c|77b0e2|1`. Release 0.3.0 reads and writes
- * only the first five fields.
- */
+/** Each entry has the form `token=v8|accepted|refused|2027-03-01T09:30:00Z|1f3a9c|77b0e2|1`. The last two fields may be missing. */
 const list = { key: 'chatelaine-login-tests', maxParts: 12 };
 
 const LoginTest = z.object({
@@ -27,8 +24,8 @@ export interface StoredLoginTest {
   readonly test: LoginTest;
   /** The refused logins that counted towards a lockout when the test ended. */
   readonly refusals: number;
-  /** Whether release 0.3.0 recorded the test, in which case the key's evidence doesn't include it. */
-  readonly isFromEarlierRelease: boolean;
+  /** Set for an entry with five fields, whose test the key's evidence doesn't include. */
+  readonly lacksEvidence: boolean;
 }
 
 /** Returns undefined if the check has been changed. The key may have another value by now. */
@@ -39,7 +36,7 @@ export function readLoginTest({ custom }: StoredEntries, check: LoginCheck): Sto
   const test = LoginTest.safeParse({ version: version.slice(1), answer, old, at }).data;
   if (test === undefined || (settings !== undefined && settings !== settingsDigestOf(check)))
     return undefined;
-  return { test, refusals: Number(refusals) || 0, isFromEarlierRelease: settings === undefined };
+  return { test, refusals: Number(refusals) || 0, lacksEvidence: settings === undefined };
 }
 
 /** Throws limit-reached. */

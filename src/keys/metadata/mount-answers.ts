@@ -6,7 +6,7 @@ import type { MetadataPatch } from '../../core/ports/vault.ts';
 import { boundedListPatch } from './bounded-lists.ts';
 import { readEntries, readList, type StoredEntries, splitEntry } from './lists.ts';
 
-/** Has one `KIND/NAMESPACE/NAME=yes` or `=no` item for each answer. Earlier releases ignore it. */
+/** Has one `KIND/NAMESPACE/NAME=yes` or `=no` item for each answer. */
 const list = { key: 'chatelaine-rereads', maxParts: 8 };
 
 type Mounter = ObjectName & { readonly kind: string };

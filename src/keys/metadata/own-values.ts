@@ -4,7 +4,7 @@ import type { MetadataPatch } from '../../core/ports/vault.ts';
 import { boundedListPatch } from './bounded-lists.ts';
 import { readList, type StoredEntries, splitEntry } from './lists.ts';
 
-/** Has one `KIND/NAMESPACE/NAME/VARIABLE=SOURCE` item for each confirmation. Earlier releases ignore it. */
+/** Has one `KIND/NAMESPACE/NAME/VARIABLE=SOURCE` item for each confirmation. */
 const list = { key: 'chatelaine-own-values', maxParts: 8 };
 
 export interface OverriddenVariable {

@@ -5,7 +5,7 @@ import type { MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
 import { listPatch, readEntries, readList, type StoredEntries, splitEntry } from './lists.ts';
 import { hasOutsideWrites, versionsThatWrote } from './values/records.ts';
 
-/** Has one `KEY=VERSION` item for each value. Earlier releases ignore it. */
+/** Has one `KEY=VERSION` item for each value. */
 const listKey = 'chatelaine-parsed';
 
 /** Leaves out a key that may have got another value since. */

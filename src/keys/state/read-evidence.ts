@@ -1,4 +1,4 @@
-/** Reads what the logins of this release and of earlier ones have shown about a key's values. */
+/** Reads what logins have shown about a key's values. */
 
 import { KeyName } from '../../core/names/names.ts';
 import type { IssuerEntry } from '../../core/ports/issuers.ts';
@@ -28,7 +28,7 @@ export interface KeyEvidence {
   readonly refusals?: number | undefined;
 }
 
-/** Includes what a pod of release 0.3.0 has written and tested, because that release stores no evidence. */
+/** Includes the writes and the test for which no evidence was stored. */
 export function readKeyEvidence(setup: PathSetup, metadata: Dated, key: KeyName): KeyEvidence {
   const check = setup.loginChecks?.find((each) => each.key === key);
   const stored = readEvidence(metadata, key);
@@ -39,9 +39,9 @@ export function readKeyEvidence(setup: PathSetup, metadata: Dated, key: KeyName)
   if (check === undefined)
     return { check, isVendor: false, firstVersionOf, evidence: known, test: undefined };
   const isVendor = isAtVendor(setup, metadata, check);
-  const { test, refusals, isFromEarlierRelease } = readLoginTest(metadata, check) ?? {};
+  const { test, refusals, lacksEvidence } = readLoginTest(metadata, check) ?? {};
   const evidence =
-    test && isFromEarlierRelease
+    test && lacksEvidence
       ? afterLogin(known, firstVersionOf, earlierObservation(metadata, firstVersionOf, test), isVendor)
       : known;
   return { check, isVendor, firstVersionOf, evidence, test, refusals };
@@ -57,7 +57,7 @@ function earlierWrites(metadata: Dated, firstVersionOf: FirstVersionOf, key: Key
   return unverified?.keys.includes(key) ? afterWrite([], firstVersionOf, [unverified.baseVersion]) : [];
 }
 
-/** Release 0.3.0 doesn't record which old version it tried. It is the previous value. */
+/** A stored test doesn't say which old version it tried. It is the previous value. */
 function earlierObservation(
   metadata: Dated,
   firstVersionOf: FirstVersionOf,

@@ -70,7 +70,7 @@ export function writeEvidencePatch(setup: PathSetup, stored: SecretMetadata, wri
 function evidenceAfter(write: KeyWrite, known: KeyEvidence, metadata: Dated, key: KeyName): Evidence {
   const { version, before, restores, keys, mayBeIgnored, tested, created } = write;
   const { isVendor, firstVersionOf } = known;
-  // Without an entry, the key would look like one that an earlier release has replaced.
+  // Without an entry, the key would look as if the write had replaced a value.
   if (created.includes(key)) return [...known.evidence, { version, login: 'untested' }];
   const answer = tested.find((each) => each.key === key)?.before;
   const all = withoutObsolete(
@@ -272,7 +272,7 @@ function observationsOf(tested: TestedLogin): readonly LoginObservation[] {
   ];
 }
 
-/** Release 0.3.0 copies this answer into its own tests, where a refusal stands for the previous value. */
+/** `status` shows this as the answer to the previous value, so the refusal of an older one doesn't count. */
 function oldAnswerToStore(
   { version, old, isConfirmed }: TestedLogin,
   { firstVersionOf, evidence, test: last }: KeyEvidence,

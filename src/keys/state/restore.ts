@@ -69,7 +69,7 @@ export function findHazards(
 }
 
 /**
- * Early releases only marked the versions, and so does a report that finds the metadata full. Every key has then leaked
+ * A report may only have marked the versions, for example because the metadata was full. Every key has then leaked
  * until the bot has written it.
  */
 function hasOutlastedMark(metadata: Dated, key: KeyName, version: number): boolean {

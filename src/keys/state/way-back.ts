@@ -10,7 +10,7 @@ import { hasOutsideWrites } from '../metadata/values/records.ts';
 import { pathStateOf } from './path.ts';
 import { findHazards } from './restore.ts';
 
-/** It only changes advice, so an earlier release may ignore it. */
+/** It only changes advice. */
 export const WayBack = z.strictObject({
   path: VaultPath,
   /** Whether the write made the sync fail, or the app. */

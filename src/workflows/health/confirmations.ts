@@ -28,8 +28,7 @@ export const confirmationRecords: RecordKind<Confirmation> = {
   schema: Confirmation,
   id: ({ item, by, vault }) =>
     `${item}-${by.surface}-${by.id.toLowerCase()}${vault === undefined ? '' : `-${vault}`}`,
-  // A record with `vault` is stored as format 2, so that older releases don't read it. They would take it as a
-  // confirmation for the main Vault.
+  // Format 2 adds `vault`. Ignoring it would confirm the item for the main Vault.
   formats: { newest: 2, of: ({ vault }) => (vault === undefined ? 1 : 2) },
   terminalMaySign: ({ by }, signer) => isFromTerminal({ actor: by }, signer),
 };

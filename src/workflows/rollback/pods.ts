@@ -15,7 +15,6 @@ import { decisionCall } from '../../core/async/decision.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import type { Pod } from '../../core/ports/pods.ts';
-import { withClause } from '../../core/reasons/reason.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { isBrokenByChange } from './conditions.ts';
 import { type RollbackItem, restoredVersionOf } from './state.ts';
@@ -74,7 +73,7 @@ async function spare(
 }
 
 function untouched({ outdated: _outdated, ...consumer }: ConsumerProgress): ConsumerProgress {
-  return { ...consumer, by: 'nobody', state: 'skipped', ...withClause({ code: 'kept-old-value' }) };
+  return { ...consumer, by: 'nobody', state: 'skipped', reason: { code: 'kept-old-value' } };
 }
 
 /**

@@ -74,7 +74,7 @@ function itemsOfCopies({ record, copies }: OrphanedPath): readonly WorkItem[] {
 
 const bot = { id: 'chatelaine', name: 'chatelaine', surface: 'slack' } as const;
 
-/** Removes the records of closed leaks, and adds those that are missing, such as for an earlier release's reports. */
+/** Removes the records of closed leaks, and adds those that are missing. */
 export async function updateLeakedPaths(
   { leakedPaths, records }: { readonly leakedPaths: LeakedPaths; readonly records: RecordStore },
   open: readonly (LocatedFinding & { readonly kind: string })[],
@@ -87,7 +87,7 @@ export async function updateLeakedPaths(
     return kind === 'leaked' && role === undefined && path !== undefined ? { path, target } : [];
   });
   const memory = await leakedPaths.readMemory(call);
-  // Release 0.6.0 deletes the record of a leak that the metadata has lost.
+  // Only the memory knows of a leak that has lost both its metadata and its record.
   const marked = [...(memory?.values() ?? [])].flatMap(({ path, target }) =>
     target !== undefined && openLeaksIn(memory, path).length > 0 ? { path, target } : [],
   );

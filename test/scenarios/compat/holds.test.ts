@@ -35,7 +35,7 @@ async function startWithRecords(world: HoldsWorld, ...samples): Promise<void> {
   for (const lease of leases) {
     await expect.poll(() => [...formats.keys()]).toContain(roleOf(lease));
     expect({ record: formats.get(roleOf(lease)).decode(lease, world.env) }).toMatchObject({
-      record: recordOf(lease),
+      record: formats.get(roleOf(lease)).upgrade(recordOf(lease)),
     });
   }
 }
@@ -231,7 +231,9 @@ test('init removes its outdated comments, and keeps a declined one', async () =>
 test.each([leak, answers].flatMap(({ journals }) => Object.entries(journals)))(
   'the journal %s parses without loss',
   (_name, { kind, state }) => {
-    expect(listOperations().get(kind)?.parse(state)).toMatchObject(state);
+    expect(listOperations().get(kind)?.parse(state)).toMatchObject(
+      listOperations().get(kind)!.upgrade(state),
+    );
   },
 );
 

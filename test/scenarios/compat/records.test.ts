@@ -2,10 +2,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { signingKeys } from '../../../playground/configuration.ts';
 import { Installation } from './support/installation.ts';
-import { breakingChanges } from './support/json-schema.ts';
 import { hasRecord, journalOf, recordOf, roleOf } from './support/leases.ts';
 import { collectRecordFormats, listOperations, type RecordFormat } from './support/product.ts';
 import { newestRelease, openRelease, releases } from './support/releases.ts';
+import { lostFields } from './support/replaced-fields.ts';
 
 const operations = listOperations();
 
@@ -34,7 +34,7 @@ describe.each(releases)('release $name', (release) => {
 
   test.each([...leases, ...journals])('%s verifies and parses without loss', async (_name, lease) => {
     const format = await formatOf(roleOf(lease));
-    expect({ record: format.decode(lease, keys) }).toMatchObject({ record: recordOf(lease) });
+    expect({ record: format.decode(lease, keys) }).toMatchObject({ record: format.upgrade(recordOf(lease)) });
     const otherKeys = { SIGNING_KEYS: 'other-1', TERMINAL_KEYS: 'other-2', AGENT_KEYS: 'other-3' };
     expect(() => format.decode(lease, otherKeys)).toThrow(
       expect.objectContaining({ code: 'record-rejected' }),
@@ -45,7 +45,7 @@ describe.each(releases)('release $name', (release) => {
   test.each(Object.entries(release.read('stored/record-schemas')))(
     '%s records keep their fields',
     async (role, schema) => {
-      expect(breakingChanges(schema, (await formatOf(role)).schema)).toEqual([]);
+      expect(lostFields(schema, (await formatOf(role)).schema)).toEqual([]);
     },
   );
 
@@ -58,13 +58,14 @@ describe.each(releases)('release $name', (release) => {
     });
 
     test('keeps the fields of its state', () => {
-      expect(breakingChanges(schema, operation?.schema ?? {})).toEqual([]);
+      expect(lostFields(schema, operation?.schema ?? {})).toEqual([]);
     });
 
     test('parses every stored state without loss', () => {
       const stored = journals.map(([, lease]) => journalOf(lease)).filter((journal) => journal.kind === kind);
       expect(stored).not.toEqual([]);
-      for (const { state } of stored) expect(operation?.parse(state)).toMatchObject(state);
+      for (const { state } of stored)
+        expect(operation?.parse(state)).toMatchObject(operation!.upgrade(state));
     });
   });
 });
@@ -99,12 +100,12 @@ describe('the samples of eeadc3e7 and v0.6.0 to v0.9.0 that a freeze doesn’t r
   ])('$metadata.name parses without loss', async (lease) => {
     const format = await formatOf(roleOf(lease));
     const keys = { ...signingKeys, AGENT_KEYS: 'unused' };
-    expect({ record: format.decode(lease, keys) }).toMatchObject({ record: recordOf(lease) });
+    expect({ record: format.decode(lease, keys) }).toMatchObject({ record: format.upgrade(recordOf(lease)) });
   });
 
   test.each(
     [evidence, promises, unused, parsed, placeholder].flatMap(({ journals }) => Object.entries(journals)),
   )('the journal %s parses without loss', (_name, { kind, state }) => {
-    expect(operations.get(kind)?.parse(state)).toMatchObject(state);
+    expect(operations.get(kind)?.parse(state)).toMatchObject(operations.get(kind)!.upgrade(state));
   });
 });

@@ -116,9 +116,9 @@ describe('an operation that does not succeed', () => {
     const world = new World();
     const [consumer] = rotateState().consumers;
     if (consumer === undefined) throw new Error('no consumer');
-    const why = 'not restarted because you don’t have permission in media';
+    const reason = { code: 'restart-skipped', cause: { code: 'not-permitted', namespace: 'media' } };
     const card = await startRotation(replica(world, 'a', { leaseSeconds: 30 }), 'request1', {
-      consumers: [{ ...consumer, by: 'nobody', state: 'skipped', why, outdated: true }],
+      consumers: [{ ...consumer, by: 'nobody', state: 'skipped', reason, outdated: true }],
     });
     expect(card?.state).toBe('warning');
     expect(plainText(card?.title ?? '')).toBe('Deployment media/jellyfin still uses the old api-key');

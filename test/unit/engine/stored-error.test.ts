@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { ChatelaineError } from '../../../src/core/errors.ts';
-import { toStored } from '../../../src/engine/records/stored-names.ts';
 import { parseStored } from '../../../src/engine/records/unknown-fields.ts';
 import { StoredError, toStoredError } from '../../../src/engine/stored-error.ts';
 
@@ -8,12 +7,10 @@ const common = { code: 'vault-conflict', state: 'Nothing changed.', next: 'Try a
 const details = { ...common, activity: 'writing kv/media/plex', problem: 'version conflict' };
 const stored = { ...common, doing: 'writing kv/media/plex', wrong: 'version conflict' };
 
-test('an error is stored with the field names of earlier releases, and no other fields', () => {
-  expect(toStored(StoredError, toStoredError(new ChatelaineError({ ...details, status: 400 })))).toEqual(
-    stored,
-  );
+test('an error is stored without its other fields', () => {
+  expect(toStoredError(new ChatelaineError({ ...details, status: 400 }))).toEqual(details);
 });
 
-test('a stored error is read back', () => {
+test('an error is read under its older names', () => {
   expect(parseStored(StoredError, stored)).toEqual(details);
 });

@@ -28,7 +28,7 @@ import { deliveryInventory } from '../inventory.ts';
 import { describeLogins, describeRetestedLogins, loginSteps, unrecordedLoginLines } from '../logins/cards.ts';
 import { unrevokedLogins } from '../logins/holders.ts';
 import { isMountOnly, isNeutralDoubt } from '../other-holders.ts';
-import { hasFailure, isUnfinished, settleMsOf, type TargetedDelivery } from '../state.ts';
+import { hasFailure, isUnfinished, type TargetedDelivery } from '../state.ts';
 import { visibilityFor, visibleState } from '../visible-state.ts';
 import { adviceLines, canSync, syncAction } from './advice.ts';
 import { clusterLines } from './clusters.ts';
@@ -169,7 +169,7 @@ function settlingLines(fullState: TargetedDelivery, state: TargetedDelivery): re
   );
   const old = `Old ${plural(terminating.length, 'pod', 'pods')} ${listInProse(terminating.slice(0, 3))} ${plural(terminating.length, 'is', 'are')} still terminating. `;
   return [
-    `The new pods are running. ${terminating.length === 0 ? '' : old}Chatelaine will finish once they have kept running for ${describeDuration(settleMsOf(state))}.`,
+    `The new pods are running. ${terminating.length === 0 ? '' : old}Chatelaine will finish once they have kept running for ${describeDuration(state.settleMs)}.`,
   ];
 }
 

@@ -4,7 +4,7 @@ import { type Card, sentence, type Text } from '../../../core/cards/card.ts';
 import { shell } from '../../../core/cards/shell-command.ts';
 import { locate, noFocus } from '../../../core/names/locate.ts';
 import { describeImageChange, describeRestart } from '../../../core/reasons/pods.ts';
-import { describeReason } from '../../../core/reasons/reason.ts';
+import { describeReason, describeReasonOf } from '../../../core/reasons/reason.ts';
 import type { Context } from '../../../engine/operation.ts';
 import { visibleNamespaces } from '../../../engine/permissions/permissions.ts';
 import { type ConsumerProgress, formatWorkload } from '../state.ts';
@@ -42,6 +42,6 @@ export function outageWarning(
   return {
     state: 'warning',
     title: [{ person: actor }, ` ${name} isn’t ready`],
-    lines: maySee ? [sentence(consumer.why ?? ''), ...blockingPodLines([consumer])] : [],
+    lines: maySee ? [sentence(describeReasonOf(consumer) ?? ''), ...blockingPodLines([consumer])] : [],
   };
 }

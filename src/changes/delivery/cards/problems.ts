@@ -4,7 +4,7 @@ import { capitalise, sentence, withFullStop } from '../../../core/cards/card.ts'
 import { formatObjectName } from '../../../core/names/names.ts';
 import { withSubject } from '../../../core/reasons/phrase.ts';
 import { isPodReason } from '../../../core/reasons/pods.ts';
-import { describeReason, phraseOf, reasonOf } from '../../../core/reasons/reason.ts';
+import { describeReason, describeReasonOf, phraseOf } from '../../../core/reasons/reason.ts';
 import { isWorkloadDoubt } from '../../../core/reasons/workloads.ts';
 import { listKeys, nameOrCount, plural } from '../../../core/text.ts';
 import type { Inventory } from '../../verdict/inventory.ts';
@@ -112,7 +112,7 @@ function findStepProblem(
   if (unverifiedUser !== undefined) {
     return {
       title: `Can’t tell whether ${unverifiedUser.server} has the new ${value}`,
-      why: `${capitalise(unverifiedUser.why ?? '')}.`,
+      why: `${capitalise(describeReasonOf(unverifiedUser) ?? '')}.`,
     };
   }
   const unverifiedReaders = readers.filter(({ state }) => state === 'unverifiable');
@@ -159,7 +159,8 @@ function databaseProblem(
   consumers: readonly ConsumerProgress[],
   value: string,
 ): DeliveryProblem {
-  const { server, user, operator, why = `${operator} no longer has this user` } = unset;
+  const { server, user, operator } = unset;
+  const why = describeReasonOf(unset) ?? `${operator} no longer has this user`;
   if (unset.state === 'skipped') {
     return {
       title: `Can’t tell whether ${server} has the new ${value}`,
@@ -177,14 +178,14 @@ function databaseProblem(
  * Returns the first two distinct reasons. The card's steps show all of them. `failure` introduces a reason that isn't
  * a sentence about the objects, as in `Couldn’t sync media/sonarr: permission denied`.
  */
-function describeReasons<T extends Pick<ConsumerProgress, 'why' | 'reason'>>(
+function describeReasons<T extends Pick<ConsumerProgress, 'reason'>>(
   all: readonly T[],
   nameOf: (each: T) => string,
   noun: string,
   failure: string,
 ): string {
   const explained = all.flatMap((each) => {
-    const reason = reasonOf(each);
+    const reason = each.reason;
     return reason === undefined ? [] : { name: nameOf(each), reason };
   });
   return [...Map.groupBy(explained, ({ reason }) => describeReason(reason))]

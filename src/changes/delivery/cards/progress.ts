@@ -5,7 +5,7 @@ import { formatObjectName } from '../../../core/names/names.ts';
 import { reconcilerOf } from '../../../core/ports/workloads.ts';
 import { clauseOf } from '../../../core/reasons/phrase.ts';
 import { isPodReason } from '../../../core/reasons/pods.ts';
-import { phraseOf, type Reason, reasonOf } from '../../../core/reasons/reason.ts';
+import { describeReason, describeReasonOf, phraseOf, type Reason } from '../../../core/reasons/reason.ts';
 import { labelHolder } from '../../verdict/inventory-cards.ts';
 import { otherHolder } from '../inventory.ts';
 import {
@@ -40,7 +40,7 @@ export function readerSteps(readers: readonly ReaderProgress[], version: string)
 
 function readerText(reader: ReaderProgress, version: string): string {
   const name = formatObjectName(reader);
-  const why = reader.why === undefined ? '' : `: ${reader.why}`;
+  const why = reader.reason === undefined ? '' : `: ${describeReason(reader.reason)}`;
   switch (reader.state) {
     case 'waiting':
       return `sync ${name}`;
@@ -65,7 +65,7 @@ export function databaseSteps(users: readonly DatabaseUserProgress[]): readonly 
   }));
 }
 
-function databaseText({ state, user, server, operator, why = '' }: DatabaseUserProgress): string {
+function databaseText({ state, user, server, operator, reason }: DatabaseUserProgress): string {
   switch (state) {
     case 'waiting':
       return `wait for ${operator} to set the password for ${server} user ${user}`;
@@ -76,7 +76,7 @@ function databaseText({ state, user, server, operator, why = '' }: DatabaseUserP
     case 'gone':
       return `${operator} no longer has a user ${user}`;
     default:
-      return `${server} user ${user}: ${why}`;
+      return `${server} user ${user}: ${describeReasonOf({ reason }) ?? ''}`;
   }
 }
 
@@ -92,7 +92,7 @@ export function consumerSteps(consumers: readonly ConsumerProgress[]): readonly 
  * Returns the step text for an object that is reconciled, such as a HelmRelease. Returns undefined for workloads that
  * run pods.
  */
-function reconcileText({ why = '', ...consumer }: ConsumerProgress): string | undefined {
+function reconcileText(consumer: ConsumerProgress): string | undefined {
   const deployer = reconcilerOf(consumer.kind)?.deployer;
   if (deployer === undefined) return undefined;
   const name = formatWorkload(consumer);
@@ -104,12 +104,13 @@ function reconcileText({ why = '', ...consumer }: ConsumerProgress): string | un
     case 'ready':
       return `${deployer} reconciled ${name} with the new value`;
     default:
-      return `${name}: ${why}`;
+      return `${name}: ${describeReasonOf(consumer) ?? ''}`;
   }
 }
 
 function firstStartText(consumer: ConsumerProgress): string | undefined {
-  const { by, state, why } = consumer;
+  const { by, state } = consumer;
+  const why = describeReasonOf(consumer);
   const name = formatWorkload(consumer);
   if (by !== 'kubelet') return undefined;
   if (state === 'ready') return `${name} is running`;
@@ -117,29 +118,30 @@ function firstStartText(consumer: ConsumerProgress): string | undefined {
   return why === undefined ? `wait for ${name} to start` : `${name}: ${why}`;
 }
 
-function consumerText({ why = '', ...consumer }: ConsumerProgress): string {
+function consumerText(consumer: ConsumerProgress): string {
   const name = formatWorkload(consumer);
   const byReloader = consumer.by === 'reloader';
+  const why = describeReasonOf(consumer) ?? '';
   const warning = why === '' ? '' : ` (${why})`;
   switch (consumer.state) {
     case 'waiting':
       return byReloader ? `wait for Reloader to restart ${name}` : `restart ${name}${warning}`;
     case 'working':
-      return restartingText({ ...consumer, why }, warning);
+      return restartingText(consumer, warning);
     case 'ready':
       return `${name} was restarted${byReloader ? ' by Reloader' : ''} and is ready${warning}`;
     case 'skipped':
-      return describeSkipped(name, reasonOf({ ...consumer, why }));
+      return describeSkipped(name, consumer.reason);
     default:
       return `${name}: ${why}`;
   }
 }
 
 function restartingText(consumer: ConsumerProgress, warning: string): string {
-  const { by, reason, why } = consumer;
+  const { by, reason } = consumer;
   const name = formatWorkload(consumer);
   if (isPodReason(reason))
-    return `${reason.code === 'settling' ? 'restarted' : 'restarting'} ${name}: ${why}`;
+    return `${reason.code === 'settling' ? 'restarted' : 'restarting'} ${name}: ${describeReason(reason)}`;
   return by === 'reloader' ? `Reloader is restarting ${name}` : `restarting ${name}${warning}`;
 }
 

@@ -3,7 +3,7 @@
 import type { Call } from '../../../core/async/call.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import type { ValueChange } from '../../../core/ports/databases.ts';
-import { type Reason, withClause } from '../../../core/reasons/reason.ts';
+import type { Reason } from '../../../core/reasons/reason.ts';
 import { passwordKeys, type TrustedUsage } from '../../../keys/answer/password-usage.ts';
 import { DatabaseUserProgress, type OtherHolder, unverifiableHolder } from '../state.ts';
 import { type DatabaseContext, readersForDatabases } from './database-trust.ts';
@@ -57,6 +57,6 @@ export function planDatabaseUsers(
       : problem;
     const base = { kind, namespace, name, user, operator, server, reader: formatObjectName(reader) };
     if (reason === undefined) return { ...base, state: 'waiting' };
-    return { ...base, state: isRestartForced ? 'unverifiable' : 'skipped', ...withClause(reason) };
+    return { ...base, state: isRestartForced ? 'unverifiable' : 'skipped', reason };
   });
 }

@@ -1,7 +1,6 @@
 /** Takes restarts out of a planned delivery, including those that Reloader would make. */
 
 import { formatObjectName } from '../../../core/names/names.ts';
-import { withClause } from '../../../core/reasons/reason.ts';
 import type { SkipCause } from '../../../core/reasons/skips.ts';
 import { type ConsumerProgress, type DeliveryState, isUnfinished, type ReaderProgress } from '../state.ts';
 import type { PlanContext } from './context.ts';
@@ -25,7 +24,7 @@ export function holdRestarts<State extends Pick<DeliveryState, 'readers' | 'cons
     const refreshInterval = secretSync.externalSecret(reader)?.refreshInterval;
     return cause === undefined || !isUnfinished(reader)
       ? reader
-      : { ...reader, state: 'skipped', ...withClause({ code: 'sync-skipped', cause, refreshInterval }) };
+      : { ...reader, state: 'skipped', reason: { code: 'sync-skipped', cause, refreshInterval } };
   });
   return { ...state, readers, consumers };
 }

@@ -5,7 +5,7 @@ import { formatObjectName, type QualifiedNamespace } from '../../../core/names/n
 import type { PolicyStatus } from '../../../core/ports/admission.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { WorkloadName } from '../../../core/ports/workloads.ts';
-import { type Reason, withClause } from '../../../core/reasons/reason.ts';
+import type { Reason } from '../../../core/reasons/reason.ts';
 import type { SkipCause } from '../../../core/reasons/skips.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import { type Orphan, readOrphans } from '../../orphans/read.ts';
@@ -156,10 +156,7 @@ function timeLimitsOf(
   };
 }
 
-/**
- * Returns the plan's fields for several clusters. If the configuration lists no clusters, it returns none, because
- * earlier releases reject a journal that has these fields.
- */
+/** Returns the plan's fields for several clusters, if the configuration lists any. */
 function planClusters(
   { cluster }: PlanContext,
   isPassword: boolean,
@@ -204,8 +201,8 @@ function planReader(
   doubt: Reason | undefined,
 ): ReaderProgress {
   return problem === undefined
-    ? { namespace, name, state: 'waiting', ...(doubt !== undefined && withClause(doubt)) }
-    : { namespace, name, state: 'skipped', ...withClause(problem) };
+    ? { namespace, name, state: 'waiting', ...(doubt !== undefined && { reason: doubt }) }
+    : { namespace, name, state: 'skipped', reason: problem };
 }
 
 /** If the user named a cluster, the ExternalSecrets in the others are left for a later sync. */
@@ -213,7 +210,7 @@ function holdBackUnnamed({ view }: PlanContext, reader: ReaderProgress): ReaderP
   const only = view.only;
   if (reader.state === 'skipped' || !isOutsideRequest(view, reader)) return reader;
   const reason: Reason = { code: 'sync-skipped', cause: { code: 'other-cluster-named', cluster: only } };
-  return { ...reader, state: 'skipped', ...withClause(reason), isHeldBack: true };
+  return { ...reader, state: 'skipped', reason, isHeldBack: true };
 }
 
 function syncProblem(reader: SyncedSecret, policyStatus: PolicyStatus): Reason | undefined {

@@ -10,7 +10,7 @@ import type {
 } from '../../../core/ports/secret-sync.ts';
 import type { StaticRole } from '../../../core/ports/vault.ts';
 import type { SyncDoubt } from '../../../core/reasons/external-secrets.ts';
-import { type Reason, withSentence } from '../../../core/reasons/reason.ts';
+import type { Reason } from '../../../core/reasons/reason.ts';
 import type { UpdateBlocker } from '../../../core/reasons/update-blockers.ts';
 import type { Consumer } from '../../../engine/permissions/visible-secrets.ts';
 import { formatWorkload, type OtherHolder, unverifiableHolder } from '../state.ts';
@@ -142,7 +142,7 @@ function overriddenHolder(
 ): OtherHolder {
   const isVisible = path !== undefined && permissions.allows(actor, 'read', { namespace, path });
   const reason: Reason = { code: 'key-overridden', by: isVisible ? `${vault.mount}/${path}` : undefined };
-  return { kind: 'ExternalSecret', namespace, name, state: 'unaffected', ...withSentence(reason) };
+  return { kind: 'ExternalSecret', namespace, name, state: 'unaffected', reason };
 }
 
 function foreignHolder({ namespace, name, storeKind, isStoreMissing }: ForeignReader): OtherHolder {

@@ -2,7 +2,7 @@
 
 import type { Pod } from '../../../core/ports/pods.ts';
 import type { EarlierHealth } from '../../../core/reasons/pods.ts';
-import { describeReason, type Reason } from '../../../core/reasons/reason.ts';
+import type { Reason } from '../../../core/reasons/reason.ts';
 import { countServing, type FailureRules, findFailure, findPodProblem } from '../../verdict/pod-health.ts';
 import { usualStartMs } from '../../verdict/pod-starts.ts';
 import { valueReadAt } from '../../verdict/pod-values.ts';
@@ -79,15 +79,12 @@ export function withLaterRestart(
   return { ...newPods, oldRevisions: known.filter((each) => !later.includes(each)) };
 }
 
-/** Returns the consumer in a new state. The reason is also stored in words, which the previous release shows. */
 export function withReason(
   consumer: ConsumerProgress,
   state: ConsumerProgress['state'],
   reason: Reason,
 ): ConsumerProgress {
-  // The previous release takes a finished rollout without `why` to have no pods.
-  const hasNoPods = reason.code === 'rolled-out' && reason.replicas === 0;
-  return { ...consumer, state, reason, why: hasNoPods ? undefined : describeReason(reason) };
+  return { ...consumer, state, reason };
 }
 
 /** Identifies a pod together with the current run of each container. */

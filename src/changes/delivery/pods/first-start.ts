@@ -16,7 +16,7 @@ import { countServing, findPodProblem } from '../../verdict/pod-health.ts';
 import { runningSinceOf } from '../../verdict/pod-starts.ts';
 import { expectsPods } from '../observe-pods.ts';
 import type { Waiting } from '../plan/restart-decision.ts';
-import { type ConsumerProgress, type DeliveryState, formatWorkload, settleMsOf } from '../state.ts';
+import { type ConsumerProgress, type DeliveryState, formatWorkload } from '../state.ts';
 import { oldPodReason, revisionsOf, withReason } from './evidence.ts';
 import { PodObserver } from './observer.ts';
 import { inspectPods } from './recheck.ts';
@@ -80,7 +80,7 @@ export async function awaitFirstStart(
   show: (reason: Reason) => void,
 ): Promise<ConsumerProgress> {
   const { clock, state } = context;
-  const settleMs = settleMsOf(state);
+  const settleMs = state.settleMs;
   const name = `first start of ${formatWorkload(consumer)} after ${consumer.state === 'failed' ? 'a failure' : 'the write'}`;
   const deadline = context.within(state.rolloutMs + settleMs, name);
   const observer = new PodObserver(context, name, () => inspectPods(context, consumer, (pods) => pods));
@@ -93,7 +93,7 @@ export async function awaitFirstStart(
     if (reason !== undefined) return reason;
     return settled.length === current.length && (settleMs === 0 || observer.isUpToDate())
       ? { code: 'rolled-out', replicas: current.length }
-      : { code: 'settling', seconds: settleMs / 1_000, isProbed: false };
+      : { code: 'settling', seconds: settleMs / 1_000 };
   };
   // A database's operator has only just reported that it accepts the password.
   const earliest = state.databaseUsers.length > 0 ? clock.now() : Number.NEGATIVE_INFINITY;
@@ -158,7 +158,7 @@ async function crashesOnItsOwn(
   const readyAt = all.flatMap((pods = []) =>
     pods.filter(isServing).map(({ readinessSince }) => readinessSince),
   );
-  const since = Math.max(earliest, Math.max(...readyAt) + (isOver ? 0 : settleMsOf(state)));
+  const since = Math.max(earliest, Math.max(...readyAt) + (isOver ? 0 : state.settleMs));
   const hasExited = ({ containers }: Pod): boolean =>
     containers.some(
       ({ isInit, runningSince, lastExit }) =>

@@ -50,6 +50,6 @@ export function notCreatedReason(
   { serving, refusal }: Observation,
 ): Reason {
   return refusal === undefined || serving === 0 || hasSwitchedElsewhere || consumers.some(hasSwitched)
-    ? { code: 'pods-not-created', serving, before: before?.health, refusal, excuse: 'no-pod' }
+    ? { code: 'pods-not-created', serving, before: before?.health, refusal }
     : { code: 'pods-refused', refusal };
 }

@@ -69,7 +69,6 @@ function doubtAbout(
 
 /** Selects the pods that the delivery verified. An eviction has nothing to do with the value, so those are left out. */
 export function verifiedPods({ newPods }: ConsumerProgress, pods: readonly Pod[]): readonly Pod[] {
-  // The previous release doesn't record which pods it verified.
   const { createdUntil = Number.POSITIVE_INFINITY, mark } = newPods ?? {};
   return pods.filter(
     ({ createdAt, phase, restartMark = mark }) =>

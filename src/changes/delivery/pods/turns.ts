@@ -1,7 +1,7 @@
 /** Makes the workloads that share a PodDisruptionBudget restart in turn, because rollouts ignore budgets. */
 
 import { isFailure, isUnrelatedToValue } from '../../../core/reasons/pods.ts';
-import { type Reason, withClause } from '../../../core/reasons/reason.ts';
+import type { Reason } from '../../../core/reasons/reason.ts';
 import { type ConsumerProgress, formatWorkload, isUnfinished } from '../state.ts';
 import { type BudgetContext, budgetQueues, findSharedBudgets, shareBudget } from './budgets.ts';
 import { ServerRestarts } from './servers.ts';
@@ -128,6 +128,6 @@ export async function withTurnNotes(
       each.reason?.code === 'single-replica'
         ? { ...each.reason, budget: { preventedBy } }
         : (each.reason ?? { code: 'shares-budget', preventedBy });
-    return { ...each, ...withClause(reason) };
+    return { ...each, reason };
   });
 }

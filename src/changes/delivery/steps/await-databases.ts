@@ -5,12 +5,11 @@ import { settleAll } from '../../../core/async/promises.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import type { PasswordOutcome } from '../../../core/ports/databases.ts';
-import { withClause } from '../../../core/reasons/reason.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import { DatabaseUserProgress, type DeliveryState, isUnfinished } from '../state.ts';
 
 type DatabasesState = Pick<DeliveryState, 'databaseUsers' | 'syncMs'>;
-type PasswordProgress = Pick<DatabaseUserProgress, 'state' | 'reason' | 'why'>;
+type PasswordProgress = Pick<DatabaseUserProgress, 'state' | 'reason'>;
 
 export const noSecretSeen = 'none';
 
@@ -56,7 +55,7 @@ export async function awaitDatabases(
         update(index, {
           ...each,
           state: 'skipped',
-          ...withClause({ code: 'password-not-synced', externalSecret: each.reader }),
+          reason: { code: 'password-not-synced', externalSecret: each.reader },
         });
         return;
       }
@@ -96,13 +95,13 @@ async function awaitPassword(
 }
 
 function progressOf(outcome: PasswordOutcome): PasswordProgress {
-  return { state: outcome.state, ...('reason' in outcome && withClause(outcome.reason)) };
+  return { state: outcome.state, ...('reason' in outcome && { reason: outcome.reason }) };
 }
 
 function possiblyAlreadySet({ operator }: DatabaseUserProgress): PasswordProgress {
   return {
     state: 'unverifiable',
-    ...withClause({ code: 'password-may-be-set', operator }),
+    reason: { code: 'password-may-be-set', operator },
   };
 }
 

@@ -12,7 +12,7 @@ import { formatObjectName } from '../../../core/names/names.ts';
 import { type Permit, permitted } from '../../../core/permit.ts';
 import { type RolloutBaseline, type RolloutOutcome, runsPods } from '../../../core/ports/workloads.ts';
 import type { AwaitedPod } from '../../../core/reasons/pods.ts';
-import { errorReason, type Reason, withClause } from '../../../core/reasons/reason.ts';
+import { errorReason, type Reason } from '../../../core/reasons/reason.ts';
 import { isPaused } from '../../../core/reasons/rollouts.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import { sharingPermits } from '../../../engine/run-gate.ts';
@@ -184,7 +184,7 @@ async function restartOrWatch(restart: Restart, planned: ConsumerProgress): Prom
       error.code === 'kubernetes-refused-by-policy' && runsPods(consumer.kind)
         ? { code: 'restart-denied', error: error.problem, advice: error.next }
         : errorReason(error);
-    return { ...restarted, state: 'failed', ...withClause(reason) };
+    return { ...restarted, state: 'failed', reason };
   };
   const verify = await rollOut(restart, restarted).catch((error: unknown): Verification => {
     const result = failed(error);
@@ -297,15 +297,15 @@ function withResult(consumer: ConsumerProgress, result: PodResult): ConsumerProg
 function describeRollout(
   outcome: RolloutOutcome,
   awaited?: AwaitedPod,
-): Pick<ConsumerProgress, 'state' | 'reason' | 'why'> {
+): Pick<ConsumerProgress, 'state' | 'reason'> {
   switch (outcome.state) {
     case 'ready':
-      return { state: 'ready', reason: undefined, why: undefined };
+      return { state: 'ready', reason: undefined };
     case 'failed': {
       const { reason } = outcome;
       return {
         state: 'failed',
-        ...withClause(reason.code === 'progress-deadline-exceeded' ? { ...reason, awaited } : reason),
+        reason: reason.code === 'progress-deadline-exceeded' ? { ...reason, awaited } : reason,
       };
     }
     case 'late': {
@@ -314,9 +314,9 @@ function describeRollout(
         wanted === 0 || isPaused(progress)
           ? progress
           : { code: 'rollout-timed-out', ready, wanted, progress, awaited };
-      return { state: 'late', ...withClause(reason) };
+      return { state: 'late', reason };
     }
     case 'gone':
-      return { state: 'gone', ...withClause({ code: 'workload-deleted' }) };
+      return { state: 'gone', reason: { code: 'workload-deleted' } };
   }
 }

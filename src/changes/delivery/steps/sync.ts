@@ -8,7 +8,7 @@ import { isKnownError } from '../../../core/errors.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import { type PermittedCall, permitted } from '../../../core/permit.ts';
 import { notLiveReason, type SyncOutcome, type VaultWrite } from '../../../core/ports/secret-sync.ts';
-import { errorReason, type Reason, reasonOf, withClause } from '../../../core/reasons/reason.ts';
+import { errorReason, type Reason } from '../../../core/reasons/reason.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import { type DeliveryState, isUnfinished, ReaderProgress } from '../state.ts';
 
@@ -63,7 +63,7 @@ async function syncOne(
   { call, limit, write, update }: SyncOptions,
 ): Promise<void> {
   const { namespace, name, regenerates } = reader;
-  const doubt = reasonOf(reader);
+  const doubt = reader.reason;
   const base = { namespace, name, ...(regenerates && { regenerates }) };
   // Allow the sync to replace generated values only if the user still has the rotate permission. It may have been
   // revoked since they confirmed.
@@ -83,7 +83,7 @@ async function syncOne(
         retryOnConflict,
       ),
     );
-    update({ ...base, state: 'working', ...(doubt !== undefined && withClause(doubt)) });
+    update({ ...base, state: 'working', reason: doubt });
     const outcome = await context.secretSync.awaitSync(ticket, call);
     update({ ...base, ...describeSync(outcome, doubt), tookMs: elapsedMs() });
   } catch (error) {
@@ -97,7 +97,7 @@ async function syncOne(
     update({
       ...base,
       state: skipped ? 'skipped' : 'failed',
-      ...withClause(errorReason(error)),
+      reason: errorReason(error),
       tookMs: elapsedMs(),
     });
   }
@@ -106,8 +106,8 @@ async function syncOne(
 function describeSync(
   outcome: SyncOutcome,
   doubt: Reason | undefined,
-): Pick<ReaderProgress, 'state' | 'reason' | 'why'> {
-  if (outcome.state === 'live' && doubt !== undefined) return { state: 'unverifiable', ...withClause(doubt) };
+): Pick<ReaderProgress, 'state' | 'reason'> {
+  if (outcome.state === 'live' && doubt !== undefined) return { state: 'unverifiable', reason: doubt };
   const reason = notLiveReason(outcome);
-  return { state: outcome.state, ...(reason && withClause(reason)) };
+  return { state: outcome.state, ...(reason && { reason }) };
 }

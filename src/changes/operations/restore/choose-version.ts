@@ -98,8 +98,7 @@ function assertRestorable(target: string, where: string, metadata: SecretMetadat
   if (found === undefined)
     throw undoError(target, `${where} has no earlier version numbered ${version}`, historyAdvice(target));
   if (found.state === 'live') return;
-  // Warn even if the version isn't recorded as leaked, because earlier releases deleted leaked versions without
-  // recording that.
+  // Warn even if the version isn't recorded as leaked, because it may have been deleted without such a record.
   const warning = pathStateOf(metadata).hasLeaked(version)
     ? `Warning: v${version} was reported as leaked. Going back to it would put the leaked values back into use.`
     : 'Don’t go back to it if it was deleted because of a leak.';

@@ -4,7 +4,6 @@ import { say, suggest } from '../../../core/cards/message.ts';
 import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import type { KeyName, VaultPath } from '../../../core/names/names.ts';
 import type { SecretMetadata } from '../../../core/ports/vault.ts';
-import { withClause } from '../../../core/reasons/reason.ts';
 import { type Secret, singlePath } from '../../../engine/permissions/visible-secrets.ts';
 import { historyOf } from '../../../keys/metadata/history.ts';
 import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
@@ -150,7 +149,7 @@ function unlessSwitched(
     by: 'bot',
     state: 'ready',
     outdated: undefined,
-    ...withClause({ code: 'rolled-out', replicas: workload.replicas }),
+    reason: { code: 'rolled-out', replicas: workload.replicas },
   };
 }
 

@@ -79,7 +79,6 @@ function writeStep({ mount, path, before, write: { version } }: SetByHandState):
     : { state: 'done', text: `detected v${version} in Vault${before === 0 ? '' : `, replacing v${before}`}` };
 }
 
-/** A journal of an earlier release has no `entry`. */
 function doubtLines({ entry, keepsLeak }: SetByHandState): readonly Text[] {
   if (entry?.evidence === 'receipt') return [];
   if (entry?.evidence !== 'none')

@@ -56,7 +56,6 @@ export const SetRequest = z.strictObject({
   regenerate: z.literal(true).optional(),
   rereads: z.boolean().optional(),
   path: VaultPath,
-  /** Absent unless the flag was given, because older releases reject a request with this field. */
   replaceEncryptionKey: z.literal(true).optional(),
 });
 

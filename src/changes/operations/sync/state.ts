@@ -41,7 +41,7 @@ export const SyncState = z.strictObject({
   kept: z.array(ConsumerProgress.pick({ kind: true, namespace: true, name: true, reason: true })).optional(),
   /** The paths that the bot can't name. They aren't in `others`, so that the versions of the other paths are recorded. */
   unsupported: z.array(OtherHolder).optional(),
-  /** Set if it delivers a copy of a value whose leak is open. It only colours the result, so 0.7.0 may ignore it. */
+  /** Set if it delivers a copy of a value whose leak is open. It only colours the result. */
   hasCopiedLeak: z.literal(true).optional(),
   /** After a move to Vault: the old and the new Secret, and whether the app already refers to the new one. */
   copiedSecrets: z
@@ -53,7 +53,7 @@ export const SyncState = z.strictObject({
 
 export type SyncState = z.infer<typeof SyncState>;
 
-/** Releases store each of these workloads as one string: `Deployment media/jellyfin`. */
+/** A journal stores each of these workloads as one string: `Deployment media/jellyfin`. */
 export function unknownWorkloadsOf({ unknown }: SyncState): readonly WorkloadName[] {
   return unknown.map((stored) => {
     const [kind, namespace, name] = stored.split(/[ /]/);

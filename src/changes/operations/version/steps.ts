@@ -54,7 +54,6 @@ export function versionSteps<State extends VersionState>(
     // The author is recorded meanwhile, so that it doesn't delay the new value.
     { name: 'sync', run: (context) => settleAll([record(context), syncAndTest(context, writeOf(context))]) },
     { name: 'restart', run: (context) => restartAndTest(context, writeOf(context), restartUnlessUndone) },
-    // Releases froze the name of this step as `prove`.
     {
       name: 'prove',
       run: (context) =>

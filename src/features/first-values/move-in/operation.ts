@@ -93,7 +93,14 @@ export function checkMoveIn({
 }
 
 /** The sync is planned after the copy, so there are no baselines to keep meanwhile. */
-const noDelivery: DeliveryState = { readers: [], consumers: [], databaseUsers: [], syncMs: 0, rolloutMs: 0 };
+const noDelivery: DeliveryState = {
+  readers: [],
+  consumers: [],
+  databaseUsers: [],
+  syncMs: 0,
+  rolloutMs: 0,
+  settleMs: 0,
+};
 
 export function nameReaders(
   { secretSync }: Pick<Context, 'secretSync'>,

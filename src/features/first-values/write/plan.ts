@@ -188,7 +188,7 @@ function mergePlans(plans: DeliveryState['consumers']): DeliveryState['consumers
 
 /** An operator reports a problem for as long as the Secret is missing. */
 function withoutEarlierProblem(user: DatabaseUserProgress): DatabaseUserProgress {
-  const { reason, why: _why, ...rest } = user;
+  const { reason, ...rest } = user;
   return reason?.code === 'update-blocked' ? user : { ...rest, state: 'waiting' };
 }
 

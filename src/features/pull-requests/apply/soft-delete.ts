@@ -6,10 +6,12 @@ import { nameHolders } from '../../../changes/verdict/inventory-cards.ts';
 import type { Call } from '../../../core/async/call.ts';
 import { attempt } from '../../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
+import { sentence } from '../../../core/cards/card.ts';
 import { formatObjectName, VaultPath } from '../../../core/names/names.ts';
 import { permitted } from '../../../core/permit.ts';
 import { viewField } from '../../../core/ports/fleet.ts';
 import { type SecretMetadata, writtenTime } from '../../../core/ports/vault.ts';
+import { describeReason } from '../../../core/reasons/reason.ts';
 import type { PathUse } from '../../../core/reasons/removals.ts';
 import { dayMs } from '../../../core/time.ts';
 import { deletionOf } from '../../../engine/gate.ts';
@@ -95,7 +97,11 @@ async function findUseInCluster(
   // An entry without a kind stands for objects that the bot couldn't list. Its `why` tells the user how to fix that,
   // so it is appended.
   const unlisted = others.find(({ kind }) => kind === '');
-  return { code: 'other-holders', holders: nameHolders(others.map(otherHolder)), advice: unlisted?.why };
+  return {
+    code: 'other-holders',
+    holders: nameHolders(others.map(otherHolder)),
+    advice: unlisted?.reason && sentence(describeReason(unlisted.reason)),
+  };
 }
 
 async function findUseInGit(

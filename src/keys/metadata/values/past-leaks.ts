@@ -21,7 +21,7 @@ import {
   versionsThatWrote,
 } from './records.ts';
 
-/** Set while the value's leak is open. Release 0.6.0 keeps this field, and removes the whole entry on a withdrawal. */
+/** Set while the value's leak is open. */
 const isOpen = z.literal(true).optional();
 
 /** Creation times are in milliseconds by Vault's clock. */

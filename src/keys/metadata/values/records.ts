@@ -54,7 +54,7 @@ export interface ValueRecord extends Span, Readonly<ValueFacts> {
   readonly unknownFields?: readonly string[];
 }
 
-/** Returns the records, brought up to date with any versions that an earlier release has written since. */
+/** Returns the records, brought up to date with any versions that were written without updating them. */
 export function readValueRecords({ custom, currentVersion }: Versioned): readonly ValueRecord[] {
   return decodeRecords(custom, currentVersion);
 }
@@ -167,7 +167,7 @@ export function mayBeBack(metadata: Versioned, record: ValueRecord, upTo = metad
     mayBeInVersion(record, restore.restores)
   )
     return true;
-  // An earlier release records an undo with an unknown author, and without its action.
+  // A version with an unknown author and no action may be an undo.
   const changes = readChanges({ custom });
   return (
     hasOutsideWrites({ custom }, since, upTo) ||

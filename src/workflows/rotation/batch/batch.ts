@@ -14,7 +14,7 @@ import { noEffects } from '../../../engine/gate.ts';
 import { defineOperation, type StepContext } from '../../../engine/operation.ts';
 import { notificationOf } from '../../../engine/operation-message.ts';
 import type { Touched } from '../../../engine/permissions/freeze-scope.ts';
-import { type BatchReason, storedReasons } from '../kinds/batch-reasons.ts';
+import type { BatchReason } from '../kinds/batch-reasons.ts';
 import type { BatchResult } from '../kinds/definition.ts';
 import { rotationLocks } from '../kinds/kinds.ts';
 import { recordLeakedPaths } from '../leaks/record.ts';
@@ -264,5 +264,5 @@ function skipOrRethrow(context: StepContext<BatchState>, error: unknown): BatchR
 
 /** Returns the item as the journal stores it once it has ended. */
 function withResult(item: ItemRotation, { reasons = [], ...result }: BatchResult): ItemRotation {
-  return { ...item, ...result, ...storedReasons([...reasons]) };
+  return { ...item, ...result, ...(reasons.length > 0 && { reasons: [...reasons] }) };
 }

@@ -108,7 +108,7 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     revokeFirst: request.revokeFirst,
     rotations: ordered.flatMap(({ rotation }) => rotation ?? []),
     left: manual.map(({ cause: _cause, origin: _origin, object: _object, ...step }) => step),
-    ...(others.length > 0 && { others }),
+    others,
     ...(isLeak && manualPathsField(plans)),
     since: startOf(request, context),
     settings: { ...context.settings },

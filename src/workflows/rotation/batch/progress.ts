@@ -19,10 +19,11 @@ import { visibilityFor, visibleState } from '../../../changes/delivery/visible-s
 import { openPasswords } from '../../../changes/issuers/state.ts';
 import { commandExample } from '../../../core/cards/message.ts';
 import { isPodReason } from '../../../core/reasons/pods.ts';
+import { describeReasonOf } from '../../../core/reasons/reason.ts';
 import { listInProse, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { describeRevert } from '../issuer/cards.ts';
-import { describeCredentials, explainItem, storedReasons } from '../kinds/batch-reasons.ts';
+import { describeCredentials, explainItem } from '../kinds/batch-reasons.ts';
 import { batchDeliveries } from './deliveries.ts';
 import {
   kvStateOf,
@@ -63,7 +64,9 @@ export function visibleBatch(batch: BatchState, viewer: Pick<OperationStatus, 'm
 
 /** Says what a running rotation is waiting for in the pods of its workloads, such as an old pod that is terminating. */
 export function describeAwaitedPods({ state }: PlannedRotation): string | undefined {
-  return state.consumers.find((each) => each.state === 'working' && isPodReason(each.reason))?.why;
+  return describeReasonOf(
+    state.consumers.find((each) => each.state === 'working' && isPodReason(each.reason)) ?? {},
+  );
 }
 
 /** The KV version that a rotation wrote, if it is known. */
@@ -77,11 +80,12 @@ export function stoppedRotations(batch: BatchState): readonly RunningRotation[] 
   return runningRotations(batch).filter(hasWritten);
 }
 
-/** Returns the item of a rotation that stopped after a write, with an explanation in `why`. */
+/** Returns the item of a rotation that stopped after a write. */
 function stoppedItem(rotation: RunningRotation, { isLeak }: BatchState, isInTitle: boolean): ItemRotation {
   const { item } = rotation;
   const kv = kvStateOf(rotation);
-  if (kv?.reverted?.state === 'written') return { ...item, state: 'failed', why: describeRevert(kv) };
+  if (kv?.reverted?.state === 'written')
+    return { ...item, state: 'failed', reasons: [{ code: 'stopped', text: describeRevert(kv) }] };
   const atIssuers = kv && describeCredentials(kv);
   // The advice to sync would lock the apps out.
   const isUnapplied = kv !== undefined && openPasswords(kv).length > 0;
@@ -93,7 +97,7 @@ function stoppedItem(rotation: RunningRotation, { isLeak }: BatchState, isInTitl
   return {
     ...item,
     state: 'unverified',
-    why: sentences.filter(Boolean).join(' '),
+    reasons: [{ code: 'stopped', text: sentences.filter(Boolean).join(' ') }],
     version: writtenVersion(rotation),
   };
 }
@@ -185,7 +189,7 @@ function itemThatFailedLater(
     explainItem(item),
   ];
   const text = sentences.filter(Boolean).join(' ');
-  return { ...item, state: 'unverified', ...storedReasons([{ code: 'failed-later', text }]) };
+  return { ...item, state: 'unverified', reasons: [{ code: 'failed-later', text }] };
 }
 
 /** The items of a batch that has ended. Only those that changed nothing are still `waiting`. */
@@ -197,7 +201,10 @@ export function finalItems(batch: BatchState): readonly ItemRotation[] {
 /** Returns a batch that has ended, in which the items at these positions count as failed, because they were rolled back. */
 export function withRolledBack(batch: BatchState, indexes: readonly number[]): BatchState {
   const isOther = ({ index }: { readonly index: number }): boolean => !indexes.includes(index);
-  const failed = { state: 'failed', ...storedReasons([{ code: 'rolled-back' }]) } as const;
+  const failed: Pick<ItemRotation, 'state' | 'reasons'> = {
+    state: 'failed',
+    reasons: [{ code: 'rolled-back' }],
+  };
   const rotations = batch.rotations.map((item, index) =>
     isOther({ index }) ? item : { ...item, ...failed, ...('credentials' in item && { credentials: [] }) },
   );

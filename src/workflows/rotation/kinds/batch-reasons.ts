@@ -33,6 +33,8 @@ const explained = withParameters({ text }, (reason) => reason.text);
 
 /** Each row is one or more whole sentences. */
 const batchReasons = {
+  'stored-text': explained,
+  stopped: explained,
   'delivery-unverified': explained,
   credentials: explained,
   logins: explained,
@@ -79,18 +81,12 @@ export type BatchReason = ReasonIn<typeof batchReasons>;
 /** Dropped if a later release added one of the codes, which leaves the item's words. */
 export const StoredBatchReasons = z.array(schemaOfReasons(batchReasons)).optional().catch(undefined);
 
-interface ItemReasons {
+export function explainItem({
+  reasons,
+}: {
   readonly reasons?: BatchReason[] | undefined;
-  /** The words, which is all that the previous release reads and writes. */
-  readonly why?: string | undefined;
-}
-
-export function storedReasons(reasons: BatchReason[]): ItemReasons {
-  return reasons.length === 0 ? {} : { reasons, why: explainItem({ reasons }) };
-}
-
-export function explainItem({ reasons, why }: ItemReasons): string | undefined {
-  return reasons?.map((each) => clauseOf(phraseIn(batchReasons, each))).join(' ') ?? why;
+}): string | undefined {
+  return reasons?.map((each) => clauseOf(phraseIn(batchReasons, each))).join(' ');
 }
 
 /** `noun` is `value` or `password`. */

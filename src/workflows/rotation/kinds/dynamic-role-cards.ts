@@ -15,6 +15,7 @@ import { errorLines } from '../../../core/cards/error-card.ts';
 import { shell } from '../../../core/cards/shell-command.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import { newUserPath } from '../../../core/ports/vault.ts';
+import { describeReason } from '../../../core/reasons/reason.ts';
 import { nameOrCount } from '../../../core/text.ts';
 import { describeDuration } from '../../../core/time.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
@@ -80,7 +81,9 @@ function noNewUser(
   fault: StopReason | undefined,
 ): Conclusion {
   const expiry = describeExpiry(longestMs);
-  const why = readers.flatMap(({ why: reason }) => (reason === undefined ? [] : [sentence(reason)]));
+  const why = readers.flatMap(({ reason }) =>
+    reason === undefined ? [] : [sentence(describeReason(reason))],
+  );
   return {
     state: 'failure',
     title: `Couldn’t get a new database user for ${target}`,

@@ -147,7 +147,7 @@ function outlastingStalls({ clock, call }: Context): <T>(write: () => Promise<T>
     });
 }
 
-/** Only does something for a batch that an earlier release has started. */
+/** Only does something if the command that started the batch didn't record the leak. */
 export function recordLeakedPaths(context: Context, state: BatchState): Promise<Outcome> {
   const writes = (state.isRecorded ? [] : unrecordedPaths(state)).map((each) => ({
     target: each.target,

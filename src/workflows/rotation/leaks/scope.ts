@@ -21,7 +21,7 @@ import {
 import { deployerOf } from '../../../core/ports/deployer.ts';
 import { clusterViews } from '../../../core/ports/fleet.ts';
 import type { SecretOwner } from '../../../core/ports/secret-sync.ts';
-import { type Reason, withSentence } from '../../../core/reasons/reason.ts';
+import type { Reason } from '../../../core/reasons/reason.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { type FreezeScope, scopeParts } from '../../../engine/permissions/freeze-scope.ts';
 import { mountViews } from '../../../engine/views.ts';
@@ -113,7 +113,7 @@ async function findInCluster(
   const entries = sources
     .filter(isVisible)
     .map(({ entry }) =>
-      'why' in entry && entry.namespace !== undefined
+      'state' in entry && entry.namespace !== undefined
         ? { ...entry, namespace: qualifiedNamespace(locate(view, { namespace: entry.namespace })) }
         : entry,
     );
@@ -123,7 +123,7 @@ async function findInCluster(
       kind,
       target: `${qualifiedNamespace(locate(view, { namespace }))}/${name}`,
     })),
-    others: [...entries.filter((entry) => 'why' in entry), ...unchecked],
+    others: [...entries.filter((entry) => 'state' in entry), ...unchecked],
     matched: new Set(matching.map(([scope]) => scope)),
     hidden: sources.length - entries.length,
   };
@@ -144,7 +144,7 @@ const namespacesUnknown: OtherHolder = {
   kind: '',
   name: 'ExternalSecrets of other stores',
   state: 'unverifiable',
-  ...withSentence({ code: 'namespaces-unlisted' }),
+  reason: { code: 'namespaces-unlisted' },
 };
 
 function literalNamespace(scope: FreezeScope): Namespace | undefined {
@@ -190,7 +190,7 @@ async function listAppliedSecrets({ deployer, call }: RequestContext): Promise<r
       unit: formatObjectName(unit.id),
       isEncrypted: unit.decrypts === true,
     };
-    const entry = { kind: 'Secret', namespace, name, state: 'stale', ...withSentence(reason) } as const;
+    const entry = { kind: 'Secret', namespace, name, state: 'stale', reason } as const;
     const kind = unit.decrypts === true ? 'sops-file' : 'manifest';
     return { kind, namespace, name, secret: ResourceName.safeParse(name).data, entry };
   });
@@ -223,7 +223,7 @@ function listOtherStores(
         namespace,
         name,
         state: 'stale',
-        ...withSentence({ code: 'other-sources' }),
+        reason: { code: 'other-sources' },
       },
     }));
 }

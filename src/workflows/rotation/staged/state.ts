@@ -11,6 +11,7 @@ import { sync } from '../../../changes/operations/sync/sync.ts';
 import { KeyName, VaultPath } from '../../../core/names/names.ts';
 import { ViewName } from '../../../core/ports/fleet.ts';
 import { storedLike } from '../../../engine/records/stored-names.ts';
+import { parseStored, safeParseStored } from '../../../engine/records/unknown-fields.ts';
 import { rotationLocations } from '../../../keys/metadata/locations.ts';
 import { BatchState } from '../batch/state.ts';
 import { RecipeOptions } from '../kinds/definition.ts';
@@ -49,7 +50,7 @@ const StageWork = z
     ),
   })
   .refine(({ kind, state }) =>
-    stageOperations.some((each) => each.kind === kind && each.state.safeParse(state).success),
+    stageOperations.some((each) => each.kind === kind && safeParseStored(each.state, state).success),
   );
 
 export type StageWork = z.infer<typeof StageWork>;
@@ -77,5 +78,5 @@ export function operationOf({ kind }: StageWork): StageOperation {
 
 /** The journal only checks a stage's state. This also applies the defaults of its schema. */
 export function stateOfWork(work: StageWork): SingleDeliveryState {
-  return operationOf(work).state.parse(work.state);
+  return parseStored(operationOf(work).state, work.state);
 }

@@ -107,7 +107,7 @@ async function servedSince({ cluster, site }: WatchSite): Promise<number | undef
   const path = `/apis/coordination.k8s.io/v1/namespaces/${site.namespace}/leases/incident-seals`;
   const { metadata } = await cluster.adminApi.need('GET', path);
   const { incidents } = JSON.parse(metadata.annotations['chatelaine.dev/record']);
-  const since = incidents.at(-1)?.healing?.since;
+  const since = incidents.at(-1)?.resync?.since;
   return since === undefined ? undefined : Date.parse(since);
 }
 

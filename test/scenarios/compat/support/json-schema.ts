@@ -22,7 +22,11 @@ const lowerLimits = ['minimum', 'exclusiveMinimum', 'minLength', 'minItems'];
 const upperLimits = ['maximum', 'exclusiveMaximum', 'maxLength', 'maxItems'];
 
 /** Returns one line for each key, choice, type, default or range that `after` no longer has. Additions are fine. */
-export function breakingChanges(before: JsonSchema, after: JsonSchema): readonly string[] {
+export function breakingChanges(
+  before: JsonSchema,
+  after: JsonSchema,
+  isReplaced = (_path: string) => false,
+): readonly string[] {
   const expand = (root: JsonSchema, schema: JsonSchema): readonly JsonSchema[] => {
     if (schema.$ref !== undefined) return expand(root, resolve(root, schema.$ref));
     const { anyOf, oneOf, ...shared } = schema;
@@ -49,7 +53,8 @@ export function breakingChanges(before: JsonSchema, after: JsonSchema): readonly
     ...narrowedRules(was, is).map((rule) => `${path || '.'}: ${rule}`),
     ...Object.entries(was.properties ?? {}).flatMap(([key, old]) => {
       const now = is.properties?.[key];
-      return now === undefined ? [`${path}.${key}: removed`] : compare(old, now, `${path}.${key}`);
+      if (now !== undefined) return compare(old, now, `${path}.${key}`);
+      return isReplaced(`${path}.${key}`) ? [] : `${path}.${key}: removed`;
     }),
     ...(was.items && is.items ? compare(was.items, is.items, `${path}[]`) : []),
     ...(typeof was.additionalProperties === 'object' && typeof is.additionalProperties === 'object'

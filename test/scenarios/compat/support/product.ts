@@ -10,7 +10,9 @@ import { PendingValues } from '../../../../src/changes/write/pending-values.ts';
 import type { Lease } from '../../../../src/core/ports/leases.ts';
 import { journals } from '../../../../src/engine/journal/entry.ts';
 import { type RecordKind, RecordStore } from '../../../../src/engine/records/records.ts';
-import { fromStored, storedNamesOf, toStored } from '../../../../src/engine/records/stored-names.ts';
+import { fromStored, storedNamesOf } from '../../../../src/engine/records/stored-names.ts';
+import { parseStored } from '../../../../src/engine/records/unknown-fields.ts';
+import { upgradeRecord } from '../../../../src/engine/records/upgrade.ts';
 import { referenceRecord } from '../../../../src/features/alerts/reference/incidents.ts';
 import { newInstallations } from '../../../../src/features/first-values/guards/rebuilt-vault.ts';
 import { lastReaders } from '../../../../src/features/unread-paths/last-readers.ts';
@@ -28,6 +30,7 @@ import { FakeLeases } from '../../../support/fake-leases.ts';
 import { recordsIn } from '../../../support/records.ts';
 import type { JsonSchema } from './json-schema.ts';
 import type { CommandSample, SigningKeys } from './releases.ts';
+import { withoutUnusedFields } from './replaced-fields.ts';
 
 export { version } from '../../../../src/version.ts';
 
@@ -89,6 +92,8 @@ export interface OperationFormat {
   readonly schema: JsonSchema;
   /** Throws if the state is invalid. */
   parse(state: unknown): unknown;
+  /** Converts a stored state to the current form, without parsing it. */
+  upgrade(raw: unknown): object;
 }
 
 export function listOperations(): ReadonlyMap<string, OperationFormat> {
@@ -110,7 +115,8 @@ function describeOperations(): ReadonlyMap<string, OperationFormat> {
       {
         steps: steps.map(({ name }) => name),
         schema: toJsonSchema(state),
-        parse: (raw) => toStored(state, state.parse(fromStored(state, raw))),
+        parse: (raw) => parseStored(state, raw),
+        upgrade: (raw) => withoutUnusedFields(fromStored(state, raw)),
       },
     ]),
   );
@@ -120,6 +126,8 @@ export interface RecordFormat {
   readonly schema: JsonSchema;
   /** Verifies the signature and parses the record. Throws if either fails. */
   decode(lease: KubeObject, keys: SigningKeys): unknown;
+  /** Converts a stored record to the current form, without parsing it. */
+  upgrade(raw: unknown): unknown;
   /** Returns the Lease with another record, signed by the bot. */
   encode(lease: KubeObject, record: unknown, keys: SigningKeys): KubeObject;
 }
@@ -162,7 +170,8 @@ export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
 function formatOf<T>(kind: RecordKind<T>): RecordFormat {
   return {
     schema: toJsonSchema(kind.schema),
-    decode: (lease, keys) => toStored(kind.schema, storeWith(keys).decode(kind, toLease(lease))),
+    decode: (lease, keys) => storeWith(keys).decode(kind, toLease(lease)),
+    upgrade: (raw) => fromStored(kind.schema, upgradeRecord(kind.name, raw)),
     encode(lease, record, keys) {
       const { annotations } = storeWith(keys).encode(kind, toLease(lease), record as T);
       return { ...lease, metadata: { ...lease.metadata, annotations } };

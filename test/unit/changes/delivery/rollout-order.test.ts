@@ -7,7 +7,12 @@ const clusters = ['staging', 'production'];
 function planOf(staging: string, more: object = {}) {
   const readers = [
     { namespace: 'production:media', name: 'jellyfin', state: 'waiting' },
-    { namespace: 'staging:media', name: 'jellyfin', state: staging, why: 'no policy' },
+    {
+      namespace: 'staging:media',
+      name: 'jellyfin',
+      state: staging,
+      reason: { code: 'stored-text', text: 'no policy' },
+    },
   ];
   return { readers, databaseUsers: [], consumers: [], clusters, ...more };
 }

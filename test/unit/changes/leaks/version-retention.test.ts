@@ -123,7 +123,16 @@ test.each<[string, Partial<RetentionFacts>]>([
   ['cluster-not-visible', { isClusterVisible: false }],
   [
     'other-holder',
-    { others: [{ kind: 'Secret', name: 'copy', state: 'unverifiable', why: 'It is a copy.' }] },
+    {
+      others: [
+        {
+          kind: 'Secret',
+          name: 'copy',
+          state: 'unverifiable',
+          reason: { code: 'stored-text', text: 'It is a copy.' },
+        },
+      ],
+    },
   ],
   ['no-readers', { readers: [] }],
   ['other-store', { otherReaders: [objectName('shop/elsewhere')] }],

@@ -2,9 +2,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { loginSteps } from '../../../../src/changes/delivery/logins/cards.ts';
 import { loginPlanSteps } from '../../../../src/changes/delivery/logins/facts.ts';
 import { testDuringRestarts } from '../../../../src/changes/login-checks/steps.ts';
-import { toStored } from '../../../../src/engine/records/stored-names.ts';
 import { reportAnswer } from '../../../../src/interfaces/terminal/result.ts';
-import { KvRotationState } from '../../../../src/workflows/rotation/kinds/kv-state.ts';
 import { workload } from '../../../support/fake-cluster.ts';
 import { enterValue, openWithLogins } from '../../../support/fake-logins.ts';
 import { newestValue } from '../../../support/fake-worker.ts';
@@ -208,7 +206,7 @@ test.each([
   [undefined, 1],
 ])('while the new pods settle and the old pod is %s, %i Jobs log in', async (terminating, jobs) => {
   const { logins, worker } = open('replaces');
-  const reason = { code: 'settling', seconds: 30, isProbed: false, terminating };
+  const reason = { code: 'settling', seconds: 30, terminating };
   const check = { path, key: 'api-key', server: 'jellyfin', version: 7, state: 'waiting' };
   const consumers = [
     { kind: 'Deployment', namespace: 'media', by: 'bot', state: 'working', uses: [], reason },
@@ -249,10 +247,6 @@ test('steps and plans name the app, and a finished step its address too', () => 
   expect(loginPlanSteps([check])).toMatchObject([
     { name: 'git:3000', message: 'Gitea must accept the new value' },
   ]);
-});
-
-test('a release without login checks can’t read the journal', () => {
-  expect(toStored(KvRotationState, { readers: [], loginChecks: [] })).not.toHaveProperty('readers');
 });
 
 describe('a vendor’s token', () => {

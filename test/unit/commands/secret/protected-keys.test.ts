@@ -21,7 +21,7 @@ function isUnchanged(harness: Harness, key: string): boolean {
   return harness.vault.secrets.get('flows/app')?.versions.at(-1)?.get(key) === canary;
 }
 
-const marked = { 'chatelaine-locations': 'key=external', 'chatelaine-encryption-keys': 'key=yes' };
+const marked = { 'chatelaine-encryption-keys': 'key=yes' };
 
 describe.each<[string, string, Record<string, string>, string]>([
   ['a marked encryption key', 'key', marked, 'marked as an encryption key'],

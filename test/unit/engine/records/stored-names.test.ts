@@ -1,4 +1,4 @@
-/* Stored data keeps its older names, while the code sees only the current ones. */
+/* Stored data may have older names, while the code sees only the current ones. */
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { copyState, isImmutable, longList } from '../../../../src/engine/journal/copy-state.ts';
@@ -6,6 +6,7 @@ import {
   storedAs,
   storedLike,
   toStored,
+  withStoredForm,
   withStoredValues,
 } from '../../../../src/engine/records/stored-names.ts';
 import {
@@ -36,7 +37,8 @@ test.each([
   ['a list in a union', { steps: [], current: [step] }, { steps: [], current: [storedStep] }],
   ['an untyped field', { steps: [], child: step }, { steps: [], child: storedStep }],
 ])('only the declared names are translated in %s', (_, state, stored) => {
-  expect(toStored(State, state)).toEqual(stored);
+  expect(toStored(State, state)).toEqual(state);
+  expect(parseStored(State, state)).toEqual(state);
   expect(parseStored(State, stored)).toEqual(state);
   expect(hasUnknownFields(State, stored)).toBe(false);
 });
@@ -44,7 +46,7 @@ test.each([
 test('a field from a newer release survives next to a stored name', () => {
   const stored = { steps: [{ ...storedStep, added: 1 }] };
   const next = keepUnknownFields(State, stored, { steps: [{ ...step, text: 'changed' }] });
-  expect(toStored(State, next)).toEqual({ steps: [{ ...storedStep, words: 'changed', added: 1 }] });
+  expect(next).toEqual({ steps: [{ ...step, text: 'changed', added: 1 }] });
 });
 
 test.each([null, 'text', { steps: 1 }, { steps: [null] }])(
@@ -58,7 +60,11 @@ test('the items of a long list keep their identity between saves', () => {
   const { steps } = copyState({ steps: Array.from({ length: longList }, () => step) }) as z.infer<
     typeof State
   >;
-  const [first] = toStored(State, { steps }).steps;
+  const Marked = z.array(
+    withStoredForm(Step, { fromStored: (each) => each, toStored: (each) => ({ ...each, mark: 1 }) }),
+  );
+  const [first] = toStored(Marked, steps);
+  expect(first).toHaveProperty('mark');
   expect(isImmutable(first)).toBe(true);
-  expect(toStored(State, { steps }).steps[0]).toBe(first);
+  expect(toStored(Marked, steps)[0]).toBe(first);
 });

@@ -35,6 +35,12 @@ test.each([
     { since: '2026-02-01', at: '2026-01-01' },
     { since: '2026-02-01' },
   ],
+  [
+    'a note that only matters until the merge is listed',
+    'proposal',
+    { progress: { notes: ['A.', 'Before you merge: B.'] } },
+    { progress: { notes: ['A.', 'Before you merge: B.'], mergeWarnings: ['Before you merge: B.'] } },
+  ],
 ])('%s', (_, kind, old, current) => {
   expect(upgradeRecord(kind, old)).toEqual(current);
   expect(upgradeRecord(kind, current)).toEqual(current);

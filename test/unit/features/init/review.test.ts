@@ -126,7 +126,7 @@ describe('keys that aren’t secret', () => {
       question.startsWith('Write') &&
       metadata('PATCH', { custom_metadata: { 'chatelaine-locations': 'port=shared' } });
     const { text } = await laptop.init(replies, { ...run, onQuestion });
-    expect(recorded()).toBe('port=shared,host=not-secret,host=external');
+    expect(recorded()).toBe('port=shared,host=not-secret');
     expect(text).toContain('▲ Recorded 1 of 2 keys');
     expect((await laptop.init({}, run)).text.match(/\w+(?= in kv\/shop\/mail)/g)).toEqual(['username']);
   });

@@ -30,10 +30,8 @@ describe('the notes of a proposal', () => {
     expect(cardOf({})).toMatchObject({ lines: [line, note, warning], details: [inGit] });
   });
 
-  it.for([
-    { notes: [note, 'Reworded: check it.'], mergeWarnings: ['Reworded: check it.'] },
-    { notes: [note, 'Before you merge: check it.'], mergeWarnings: undefined },
-  ])('lose the warning in %j after the merge', (stored) => {
+  it('lose their warnings after the merge', () => {
+    const stored = { notes: [note, 'Reworded: check it.'], mergeWarnings: ['Reworded: check it.'] };
     expect(cardOf({ ...stored, merged: { state: 'done', text: 'merged' } }).lines).toEqual([line, note]);
   });
 

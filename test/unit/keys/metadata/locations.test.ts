@@ -26,7 +26,7 @@ function withLocation(custom: CustomMetadata, name: string, location: Location):
 
 describe('reading locations', () => {
   test('a key inside an object that is not a secret may still be one', () => {
-    expect(locationOf(withLocation({}, 'smtp', 'not-secret'), 'smtp.password')).toBe('external');
+    expect(locationOf(withLocation({}, 'smtp', 'not-secret'), 'smtp.password')).toBeUndefined();
   });
 
   test.each<[CustomMetadata, string | undefined]>([
@@ -41,6 +41,9 @@ describe('reading locations', () => {
     [{ [current]: 'a=vault-only', [marks]: 'a=maybe' }, 'unreadable'],
     [{ [current]: 'a=in-hsm' }, 'unreadable'],
     [{ [legacy]: 'a=in-hsm', [current]: 'a=vault-only' }, 'unreadable'],
+    [{ [legacy]: 'a=vault-only' }, 'unreadable'],
+    [{ [legacy]: 'b=external;a=two-sided' }, 'unreadable'],
+    [{ [current]: 'a=not-secret,a=external' }, 'not-secret'],
     [{ [current]: 'a' }, 'unreadable'],
     [{ [current]: '{"a":"external"}' }, 'unreadable'],
     [{ [current]: 'b=shared;a=external' }, 'unreadable'],
@@ -83,10 +86,9 @@ describe('writing locations', () => {
     });
   });
 
-  test('stores an encryption key as external, which older releases refuse to rotate', () => {
-    expect(withLocation({ [legacy]: 'a=self-contained' }, 'a', 'encryption-key')).toEqual({
-      [current]: 'a=external',
-      [legacy]: 'a=external',
+  test('removes only the saved key’s entry from the old list', () => {
+    expect(withLocation({ [legacy]: 'a=self-contained,b=two-sided' }, 'a', 'encryption-key')).toEqual({
+      [legacy]: 'b=two-sided',
       [marks]: 'a=yes',
     });
   });

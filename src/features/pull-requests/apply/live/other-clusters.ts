@@ -5,6 +5,7 @@ import { commandExample } from '../../../../core/cards/message.ts';
 import { namesakeIn, qualifiedNamespace } from '../../../../core/names/locate.ts';
 import { type ClusterName, formatObjectName } from '../../../../core/names/names.ts';
 import { mountOf } from '../../../../core/ports/fleet.ts';
+import { describeReasonOf } from '../../../../core/reasons/reason.ts';
 import {
   type ApplyContext,
   type ApplyState,
@@ -93,5 +94,5 @@ async function checkExternalSecret(context: ApplyContext, cluster: ClusterName):
   const reader = context.state.readers.find(isThere);
   return reader?.state === 'live'
     ? { state: 'done', text: `${label} has synced` }
-    : unverified(cluster, reader?.why ?? `${label} has not synced`);
+    : unverified(cluster, describeReasonOf(reader ?? {}) ?? `${label} has not synced`);
 }

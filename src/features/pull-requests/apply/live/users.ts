@@ -47,7 +47,7 @@ function describeReader({ object, progress, readers: [reader] }: ApplyState): St
   const version = progress.version === undefined ? '' : ` with v${progress.version}`;
   const synced = progress.version === undefined ? 'is Ready' : `has v${progress.version}`;
   const label = formatObjectName(object);
-  const reason = reader?.why === undefined ? '' : `: ${reader.why}`;
+  const reason = reader?.reason === undefined ? '' : `: ${describeReason(reader.reason)}`;
   if (reader?.state === 'live') return { state: 'done', text: `${label} ${synced}` };
   return reader?.state === 'unverifiable'
     ? progressStep('unverifiable', `${label} is Ready, but the sync${version} can’t be verified${reason}`)

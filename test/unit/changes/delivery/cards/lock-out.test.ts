@@ -12,7 +12,14 @@ function delivery(database: string | undefined, rollout: string) {
     server: 'PostgreSQL',
     reader: '',
   };
-  const app = { ...name, kind: 'Deployment', uses: ['env'], readers: [], by: 'bot', why: '1 replica' };
+  const app = {
+    ...name,
+    kind: 'Deployment',
+    uses: ['env'],
+    readers: [],
+    by: 'bot',
+    reason: { code: 'rolled-out', replicas: 1 },
+  };
   return {
     readers: [],
     databaseUsers: database === undefined ? [] : [DatabaseUserProgress.parse({ ...user, state: database })],

@@ -79,7 +79,7 @@ test('a key that is not a secret stays out of rotations, reminders and leak repo
     'secret classify home --set kv/home/paperless/db-host=not-secret --set kv/home/paperless/token=vault-only',
   );
   // Earlier releases read either the last entry or the strictest, and refuse to rotate the key.
-  expect(locationsIn(harness, 'home/paperless')).toContain('db-host=not-secret,db-host=external');
+  expect(locationsIn(harness, 'home/paperless')).toContain('db-host=not-secret');
   for (const line of [
     'rotate home/paperless db-host --location vault-only',
     'policy home/paperless db-host --every 9d',

@@ -2,13 +2,8 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Actor, KeyName, Namespace, VaultPath } from '../../../../../src/core/names/names.ts';
 import { describeWorkerFailure, WorkerFailure } from '../../../../../src/core/ports/worker.ts';
 import { CommandResult } from '../../../../../src/core/result/schema.ts';
-import { toStored } from '../../../../../src/engine/records/stored-names.ts';
-import { parseStored } from '../../../../../src/engine/records/unknown-fields.ts';
 import { findOverwrittenKey } from '../../../../../src/keys/state/read.ts';
-import { BatchState } from '../../../../../src/workflows/rotation/batch/state.ts';
 import { scheduledBatchState } from '../../../../../src/workflows/rotation/schedule/schedule.ts';
-import { violations, withUnknownFields } from '../../../../scenarios/compat/support/json-schema.ts';
-import { releases } from '../../../../scenarios/compat/support/releases.ts';
 import { externalSecret, objectName, workload } from '../../../../support/fake-cluster.ts';
 import { openWithIssuers } from '../../../../support/fake-issuers.ts';
 import { fault } from '../../../../support/fake-vault.ts';
@@ -364,19 +359,6 @@ describe('a batch', () => {
     expect(newestValue(harness, wiki, 'db-password')).toBe(canary);
     expect(facts?.batch?.items).toMatchObject([{ state: 'verified' }, { state: 'failed' }]);
     expect(text).toContain('no longer configured');
-  });
-
-  test.each([
-    ['s3-key', false],
-    ['other', true],
-  ])('for %s can be taken over by a release without issuers: %s', (key, isReadable) => {
-    const state = scheduled(key, open());
-    const stored = JSON.parse(JSON.stringify(toStored(BatchState, state)));
-    const schema = releases.find(({ name }) => name === 'b2bc3ece')!.read('stored/state-schemas')[
-      'rotate-many'
-    ];
-    expect(violations(withUnknownFields(schema), stored).length === 0).toBe(isReadable);
-    expect(parseStored(BatchState, stored)).toEqual(state);
   });
 
   test('that the schedule started issues and revokes the key', async () => {

@@ -110,19 +110,6 @@ test('Continue rotates only the reported key', async () => {
   expect(await leaks(harness)).toEqual([]);
 });
 
-test('its journal lacks the scope that release 0.4.0 requires, because that release would report every key', async () => {
-  const journals: string[] = [];
-  const harness = openShop();
-  const create = harness.leases.create.bind(harness.leases);
-  harness.leases.create = (lease, call) => {
-    journals.push(lease.annotations['chatelaine.dev/record'] ?? '');
-    return create(lease, call);
-  };
-  await harness.ask('secret leaked apps/shop API_KEY --confirm');
-  expect(journals.join()).toContain('"scopeOfKeys":"apps/shop"');
-  expect(journals.join()).not.toContain('"scope":');
-});
-
 describe('the mark on the versions', () => {
   test('still tells earlier releases that they have leaked', async () => {
     const harness = openShop();

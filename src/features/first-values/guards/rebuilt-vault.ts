@@ -1,7 +1,8 @@
 /** The guard against new values in a Vault that has replaced the one that a person called new. */
 
 import { z } from 'zod';
-import { fallBackTo } from '../../../core/async/interruption.ts';
+import { isUnanswered } from '../../../core/async/decision.ts';
+import { attempt } from '../../../core/async/interruption.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { everything } from '../../../engine/permissions/freeze-scope.ts';
@@ -19,16 +20,26 @@ export const newInstallations: RecordKind<string[]> = {
 };
 
 export const rebuiltVault: Guard = async ({ creations }, context) => {
-  const { secretSync, vault, records, call } = context;
+  const { secretSync, call } = context;
   const isFirst = creations.some(
     ({ path, generated }) => generated.length > 0 && secretSync.readersOf(path).some(hasNeverSynced),
   );
   if (!isFirst) return [];
-  const unknown = fallBackTo(undefined, call);
-  const stored = await records.of(newInstallations).get(call).catch(unknown);
+  return attempt(call, () => compareWithKnown(context)).recover((error) =>
+    isUnanswered(error) ? [unchecked] : [],
+  );
+};
+
+const unchecked: GuardFinding = { code: 'data-unchecked', subject: '', names: [] };
+
+async function compareWithKnown(context: GuardContext): Promise<readonly GuardFinding[]> {
+  const { vault, records, call } = context;
+  const stored = await records.of(newInstallations).get(call);
   const known = stored?.record?.filter((each) => each.endsWith(` ${vault.mount}`)) ?? [];
-  const entry = known.length === 0 ? undefined : await identifyMount(context).catch(unknown);
-  if (entry === undefined || known.includes(entry)) return [];
+  if (known.length === 0) return [];
+  const entry = await identifyMount(context);
+  if (entry === undefined) return [unchecked];
+  if (known.includes(entry)) return [];
   return [
     {
       code: 'rebuilt-vault',
@@ -38,7 +49,7 @@ export const rebuiltVault: Guard = async ({ creations }, context) => {
       ...(coversMount(context) && { lasting: rememberAs(context, entry) }),
     },
   ];
-};
+}
 
 async function identifyMount({ vault, call }: GuardContext): Promise<string | undefined> {
   const clusterId = (await vault.replicas(call)).find((each) => each.clusterId !== undefined)?.clusterId;

@@ -167,6 +167,13 @@ describe('a Vault that has replaced the one that a person called new', () => {
     expect(actions.map(({ label }) => label)).toEqual(['Vault status', 'Only this app is new']);
   });
 
+  test('a Vault that can’t be identified isn’t taken for the known one', async () => {
+    const { harness, ask, stored } = await open();
+    harness.vault.seen[0].clusterId = undefined;
+    expect((await ask(newApp)).title).toContain('Can’t tell whether Vault has lost data');
+    expect(stored()).toBeUndefined();
+  });
+
   test('a key for an app that has synced gets no question', async () => {
     const { harness, ask } = await open();
     harness.cluster.add(externalSecret(newApp, [`${newApp}#SESSION_SECRET`]));

@@ -37,8 +37,8 @@ describe('a key’s name in the Kubernetes Secret', () => {
   });
 
   test('leads `set` to the Vault key, and not to a new one', async () => {
-    const words = wordsOf(await open().harness.ask('secret set media/shelf MAIL_TOKEN'));
-    expect(words).toContain('secret set media/shelf mail_token');
+    const words = wordsOf(await open().harness.ask('secret set media/shelf MAIL_TOKEN --dry-run'));
+    expect(words).toContain('In Vault, it is called mail_token');
     expect(words).not.toContain('secret new');
   });
 });

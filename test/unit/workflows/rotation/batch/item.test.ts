@@ -32,11 +32,11 @@ test.each([
   ['is replaced if nothing else reads it', [], true],
   ['is not replaced if something reads it from Vault', [copy], false],
 ])('the new password of an idle login %s', async (_, holders, isReplaced) => {
-  const { vault, cluster } = openHarness();
+  const { vault, cluster, records } = openHarness();
   addUsersInTurn({ vault, cluster });
   vault.rotations.set('wallabag-b', '2026-03-01T00:00:00Z');
   cluster.unverifiable = holders;
   const call = { signal: new AbortController().signal, requestId: 'test' };
-  const context = { vault, cluster, secretSync: cluster, workloads: cluster, call };
+  const context = { vault, cluster, secretSync: cluster, workloads: cluster, records, call };
   expect(await isPasswordReplaced(context as never, logins[1].role, '2026-02-01T00:00:00Z')).toBe(isReplaced);
 });

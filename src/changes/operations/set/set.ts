@@ -56,6 +56,8 @@ export const SetRequest = z.strictObject({
   regenerate: z.literal(true).optional(),
   rereads: z.boolean().optional(),
   path: VaultPath,
+  /** The path's newest version when the link was created. */
+  shownVersion: z.int().optional(),
   replaceEncryptionKey: z.literal(true).optional(),
 });
 

@@ -7,6 +7,7 @@ import { stepsOfWork } from '../../../src/interfaces/dispatcher/plan/steps.ts';
 import { batchType } from '../../../src/workflows/rotation/batch/batch.ts';
 import type { BatchRequest } from '../../../src/workflows/rotation/batch/plan.ts';
 import { planTypedBatch } from '../../../src/workflows/rotation/batch/start.ts';
+import type { BatchState } from '../../../src/workflows/rotation/batch/state.ts';
 import { withEveryReading } from '../../../src/workflows/rotation/leaks/keys.ts';
 import {
   forgetClosedLeaks,
@@ -43,10 +44,15 @@ export async function reportLeak(
     const isRefused = confirm && (state.left.length > 0 || state.others !== undefined);
     return { card: isRefused ? { ...card, state: 'warning' } : card, planned, plan: steps };
   }
-  await context.reviewWork(planned);
+  const record = async (): ReturnType<typeof recordLeak> => {
+    const outcome = await recordLeak(context, plan);
+    await reportAtSources(context, plan, sources);
+    return outcome;
+  };
+  // Only the rotations ask again if the plan has changed.
+  await context.reviewWork(planned, async () => describeRecord(await record()));
   // A freeze stops an operation before its first step, so the leak is recorded before the operation starts.
-  const recorded = await recordLeak(context, plan);
-  await reportAtSources(context, plan, sources);
+  const recorded = await record();
   const operationCard = await start({ ...context, outline }, batchType, {
     ...state,
     ...recorded,
@@ -54,4 +60,10 @@ export async function reportLeak(
   });
   await forgetClosedLeaks(context, plan);
   return { operationCard };
+}
+
+function describeRecord({ unlisted }: Pick<BatchState, 'unlisted'>): string {
+  return unlisted === undefined
+    ? 'The leak is on the to-do list, but no value has been replaced yet.'
+    : `No value has been replaced yet, and the leak in ${unlisted.target} couldn’t be recorded: ${unlisted.error}.`;
 }

@@ -567,3 +567,26 @@ describe('a bot pod that dies during secret leaked', async () => {
     expect([...harness.leases.stored.keys()].filter((name) => name.startsWith('lock-'))).toEqual([]);
   });
 });
+
+describe('a plan that has changed since its preview', () => {
+  async function afterFreeze(change = (line) => line) {
+    const harness = openHarness();
+    const { actions } = await harness.ask('secret leaked media/jellyfin');
+    await harness.ask('secret freeze media --reason maintenance');
+    const card = await harness.ask(change(actions.find(({ confirms }) => confirms).command.line));
+    return { text: shownText(card), todo: shownText(await harness.ask('secret todo --kind leaked')) };
+  }
+
+  test('records the leak, and only asks about the rotation', async () => {
+    const { text, todo } = await afterFreeze();
+    expect(text).toMatch(/The plan has changed.*The leak is on the to-do list/s);
+    expect(todo).toContain('api-key in media/jellyfin');
+  });
+
+  test.each([
+    ['a dry run', (line) => `${line} --dry-run`],
+    ['a button that confirms no plan', (line) => line.replace(/--plan \w+/, '--plan ask')],
+  ])('records nothing for %s', async (_, change) => {
+    expect((await afterFreeze(change)).todo).not.toContain('jellyfin');
+  });
+});

@@ -77,6 +77,7 @@ const Manifest = z.object({
   status: z
     .object({
       phase: z.string().default('Pending'),
+      reason: z.string().optional(),
       conditions: listOf(
         z.object({ type: z.string(), status: z.string(), lastTransitionTime: Time.nullish() }),
       ),
@@ -105,7 +106,10 @@ export function readPod(object: unknown): Pod {
     isReady: ready?.status === 'True',
     readinessSince: ready?.lastTransitionTime ?? metadata.creationTimestamp,
     ...(isCutOff(status) && { isCutOff: true }),
-    sandboxChangedAt: sandbox?.lastTransitionTime ?? undefined,
+    // The kubelet removes a crashed pod's sandbox, which would look like a reboot.
+    ...(hasCrashed(manifest)
+      ? { hasCrashed: true }
+      : { sandboxChangedAt: sandbox?.lastTransitionTime ?? undefined }),
     containers: [...spec.initContainers, ...spec.containers].map((container): Container => {
       const found = statuses.find(({ name }) => name === container.name);
       const read = {
@@ -160,6 +164,24 @@ function phaseOf({ metadata, status }: Manifest): Pod['phase'] {
     (each) => each.type === 'PodScheduled' && each.status === 'False',
   );
   return isUnschedulable ? 'unschedulable' : 'active';
+}
+
+/**
+ * Since Kubernetes 1.35, such a container fails its pod even in a Deployment (KEP-5307). An eviction kills containers
+ * too, but gives the pod a reason or the condition `DisruptionTarget`.
+ */
+function hasCrashed({ spec, status }: Manifest): boolean {
+  const isDisrupted = status.conditions.some(
+    ({ type, status }) => type === 'DisruptionTarget' && status === 'True',
+  );
+  if (status.phase !== 'Failed' || status.reason !== undefined || isDisrupted) return false;
+  const runOnce = [...spec.initContainers, ...spec.containers].filter(
+    ({ restartPolicy }) => restartPolicy === 'Never',
+  );
+  return [...status.initContainerStatuses, ...status.containerStatuses].some(
+    ({ name, state }) =>
+      (state.terminated?.exitCode ?? 0) !== 0 && runOnce.some((each) => each.name === name),
+  );
 }
 
 function describeContainer(

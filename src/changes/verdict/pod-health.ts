@@ -53,12 +53,22 @@ export function findPodProblem(pods: readonly Pod[], rules: HealthRules): DatedP
 }
 
 function rankProblems(pods: readonly Pod[], rules: HealthRules): readonly DatedProblem[] {
-  // An evicted pod stays in the list long after it has been replaced.
-  const hasReplacement = pods.some(({ phase }) => phase === 'active');
   return pods
-    .filter(({ phase }) => phase !== 'terminating' && !(phase === 'evicted' && hasReplacement))
+    .filter((pod) => pod.phase !== 'terminating' && !(pod.phase === 'evicted' && isReplaced(pod, pods)))
     .flatMap((pod) => problemsOf(pod, rules))
     .toSorted((a, b) => rankOf(a.problem) - rankOf(b.problem) || a.since - b.since);
+}
+
+/**
+ * A pod that has ended stays in the list long after it has been replaced. One that crashed counts while its replacements
+ * are still starting, because they follow each other at once, and fail in the same way.
+ */
+function isReplaced({ hasCrashed, revision, createdAt }: Pod, pods: readonly Pod[]): boolean {
+  const active = pods.filter(({ phase }) => phase === 'active');
+  const successors = active.filter((each) => each.revision === revision && each.createdAt >= createdAt);
+  const isRetried =
+    hasCrashed === true && successors.length > 0 && !successors.some(({ isReady }) => isReady);
+  return active.length > 0 && !isRetried;
 }
 
 /** Ranks a problem that counts against the value first, and a temporary one last. */
@@ -100,7 +110,7 @@ const unrelated = { excuse: 'no-pod' } as const;
 /** A problem only counts against the value if a container started with it, or can't start because of its Secret. */
 function problemsOf(pod: Pod, rules: HealthRules): readonly DatedProblem[] {
   const { name, phase, isReady, readinessSince: since } = pod;
-  if (phase === 'unschedulable' || phase === 'evicted')
+  if (phase === 'unschedulable' || (phase === 'evicted' && pod.hasCrashed !== true))
     return [{ problem: { cause: phase, pod: name, ...unrelated }, since }];
   const unlessStarted = hasStartedWith(pod, rules.secrets) ? {} : unrelated;
   const found = pod.containers.flatMap((container): readonly PodProblem[] => {

@@ -19,6 +19,8 @@ export interface Pod {
   readonly createdAt: number;
   /** `evicted` covers every pod that the kubelet has stopped or refused for good. */
   readonly phase: 'unschedulable' | 'active' | 'terminating' | 'evicted';
+  /** Set with `evicted` if the pod ended because a container with its own `restartPolicy: Never` failed. */
+  readonly hasCrashed?: true | undefined;
   readonly isReady: boolean;
   /** When the pod last became ready, or stopped being ready. */
   readonly readinessSince: number;

@@ -119,3 +119,19 @@ test.each([
 ])('the imageID %s has the digest %s', (imageID, expected) => {
   expect(read({ containerStatuses: [{ name: 'app', imageID }] }).containers[0]?.imageDigest).toBe(expected);
 });
+
+test.each([
+  ['Never', {}, true],
+  [undefined, {}, undefined],
+  ['Never', { reason: 'Evicted' }, undefined],
+  ['Never', { conditions: [{ type: 'DisruptionTarget', status: 'True' }] }, undefined],
+])(
+  'whether an init container with the restart policy %s crashed its pod (%o)',
+  (restartPolicy, more, hasCrashed) => {
+    const spec = { initContainers: [{ name: 'migrate', restartPolicy }], containers: [{ name: 'app' }] };
+    const initContainerStatuses = [
+      { name: 'migrate', state: { terminated: { exitCode: 1, finishedAt: at } } },
+    ];
+    expect(read({ phase: 'Failed', initContainerStatuses, ...more }, {}, spec).hasCrashed).toBe(hasCrashed);
+  },
+);

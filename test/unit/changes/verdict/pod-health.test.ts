@@ -172,3 +172,27 @@ describe('a pod', () => {
     expect(countServing(pods, rules)).toBe(1);
   });
 });
+
+describe('a pod that its init container has ended', () => {
+  const containers = [exited(1, 5, { ...stopped, isInit: true, restartCount: 0 })];
+  const crashed = unreadyFor(5, {
+    phase: 'evicted',
+    hasCrashed: true,
+    revision: 'new',
+    createdAt: 0,
+    containers,
+  });
+
+  test.each([
+    ['alone', [], 'crash'],
+    ['while its replacement starts', [unreadyFor(1, { revision: 'new', createdAt: 1 })], 'crash'],
+    ['once its replacement is ready', [pod({ revision: 'new', createdAt: 1 })], undefined],
+    ['after its rollout was undone', [pod({ revision: 'old', createdAt: 0 })], undefined],
+  ])('%s', (_when, others, cause) => {
+    expect(causeOf(crashed, ...others)).toBe(cause);
+  });
+
+  test('counts against the value', () => {
+    expect(findFailure([crashed], rules).excuse).toBeUndefined();
+  });
+});

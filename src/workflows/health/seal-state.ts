@@ -84,6 +84,10 @@ export const SealIncident = z.strictObject({
   remindAt: timestamp,
   /** When all nodes became healthy again. The incident ends once they have stayed healthy for `stableMs`. */
   calmSince: timestamp.optional(),
+  /** When the thread last got the all-clear that follows a mention. */
+  clearedAt: timestamp.optional(),
+  /** How often Vault went down again after such an all-clear. */
+  relapses: z.int().optional(),
   due: SecretsDue.optional(),
   /** The resync after an unseal. Absent while Vault has no active node. */
   resync: storedAs('healing', Resync.optional()),
@@ -109,6 +113,13 @@ export type SealState = z.infer<typeof SealState>;
 export function findOpenIncident({ incidents }: SealState): SealIncident | undefined {
   const last = incidents.at(-1);
   return last?.endedAt === undefined ? last : undefined;
+}
+
+const maxRelapses = 2;
+
+/** Whether Vault has gone down so often that it gets no all-clear until the incident ends. */
+export function isUnstable({ relapses = 0, endedAt }: SealIncident): boolean {
+  return relapses >= maxRelapses && endedAt === undefined;
 }
 
 /** Whether Vault is down, or was and the ExternalSecrets haven't been resynced yet. */

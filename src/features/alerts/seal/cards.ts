@@ -9,6 +9,7 @@ import { describeDuration } from '../../../core/time.ts';
 import type { Entry } from '../../../workflows/health/incident.ts';
 import { type AdviceOptions, instructions, lastCheckLines } from '../../../workflows/health/instructions.ts';
 import {
+  isUnstable,
   isWorking,
   needsUnsealKeys,
   type Resync,
@@ -201,6 +202,15 @@ function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
   const details = recoveryDetails(incident, options);
   const lines = [describeRecovery(incident), ...resyncLines(incident)];
   const recovered = { title: 'Vault has recovered', lines, actions: [vaultStatusAction], details };
+  if (isUnstable(incident)) {
+    const line = `It keeps going down, so the all-clear will come once it has stayed up for ${describeDuration(options.stableMs)}.`;
+    return {
+      ...recovered,
+      state: 'warning',
+      title: 'Vault is up again, but unstable',
+      lines: [line, ...resyncLines(incident)],
+    };
+  }
   if (resync === undefined) return { ...recovered, state: 'success' };
   if (resync.endedAt === undefined && incident.endedAt !== undefined) {
     return {

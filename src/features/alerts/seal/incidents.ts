@@ -9,6 +9,7 @@ import { describeAge } from '../../../core/time.ts';
 import {
   addEntry,
   addRateLimitedEntry,
+  type Entry,
   earliest,
   type IncidentRules,
   isoTime,
@@ -17,6 +18,7 @@ import {
 } from '../../../workflows/health/incident.ts';
 import {
   findOpenIncident,
+  isUnstable,
   isWorking,
   ObservedReplica,
   SealIncident,
@@ -239,14 +241,27 @@ function updateRecovering({ open, before, state, at }: Transition, { stableMs }:
   const since = earliest(open.calmSince, isoTime(at));
   const outcome = open.severity === 'emergency' ? describeReturn(before) : 'All Vault nodes are up again';
   const change = describeChange(before, state, open.calmSince === undefined ? outcome : undefined);
-  const changed =
-    change === undefined
-      ? open
-      : addRateLimitedEntry(open, { at: isoTime(at), ...change, state: 'success', mention: false });
+  const changed = change === undefined ? open : addRecovery(open, { at: isoTime(at), ...change });
   const next = { ...changed, severity: 'warning' as const, calmSince: since };
   const awaitsResync =
     open.resync?.endedAt === undefined && at - Date.parse(since) < stableMs + resyncGraceMs;
-  return at - Date.parse(since) < stableMs || awaitsResync ? next : { ...next, endedAt: isoTime(at) };
+  if (at - Date.parse(since) < stableMs || awaitsResync) return next;
+  const ended = { ...next, endedAt: isoTime(at) };
+  const title = `Vault has stayed up for ${describeAge(at - Date.parse(since))}`;
+  return isUnstable(open) ? addRecovery(ended, { at: isoTime(at), title }) : ended;
+}
+
+/** The people who were mentioned get their all-clear, however busy the thread has been. */
+function addRecovery(open: SealIncident, change: Pick<Entry, 'at' | 'title' | 'line'>): SealIncident {
+  const entry = { ...change, state: isUnstable(open) ? 'warning' : 'success', mention: false } as const;
+  if (isUnstable(open) || open.mentionedAt === undefined || isCleared(open))
+    return addRateLimitedEntry(open, entry);
+  return addEntry({ ...open, changes: open.changes + 1, clearedAt: change.at }, entry);
+}
+
+/** Whether the last that the key holders have heard is an all-clear. */
+function isCleared({ clearedAt = '', mentionedAt }: SealIncident): boolean {
+  return mentionedAt !== undefined && clearedAt > mentionedAt;
 }
 
 function updateOngoing(transition: Transition, severity: Severity): SealIncident {
@@ -256,6 +271,7 @@ function updateOngoing(transition: Transition, severity: Severity): SealIncident
     severity,
     worst: severity === 'emergency' ? severity : open.worst,
     ...(state.fault?.cause === 'login-refused' && { hadFault: true }),
+    ...(isRelapse(open, severity) && { relapses: (open.relapses ?? 0) + 1 }),
   };
   delete incident.calmSince;
   const change = describeChange(before, state, changeOutcome(transition, severity));
@@ -294,11 +310,15 @@ function changeOutcome(transition: Transition, severity: Severity): string | und
   return severity === 'emergency' ? describeOutage(state.replicas, state.fault) : describeReturn(before);
 }
 
-/** Minimum time between two mentions of the unseal key holders for emergencies in the same incident. */
+function isRelapse(open: SealIncident, severity: Severity): boolean {
+  return severity === 'emergency' && open.severity !== 'emergency' && isCleared(open);
+}
+
+/** Minimum time between two mentions of the unseal key holders, unless they have had an all-clear in between. */
 const minMentionIntervalMs = 30 * 60_000;
 
 function shouldMention(transition: Transition, severity: Severity): boolean {
-  if (isNewLastingOutage(transition, severity)) return true;
+  if (isNewLastingOutage(transition, severity) || isRelapse(transition.open, severity)) return true;
   const { open, before, state, at } = transition;
   const wasServing =
     open.severity !== 'emergency' || (isAccessFault(before.fault) && !isAccessFault(state.fault));

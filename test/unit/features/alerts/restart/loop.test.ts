@@ -138,7 +138,10 @@ describe('in a restart loop', () => {
 
   /** The node goes down again before the resync after its third restart has finished. */
   function duringResync() {
-    return Object.assign(new Polls(), { resyncMs: 60_000 }).restart(3);
+    const polls = Object.assign(new Polls(), { resyncMs: 60_000 }).restart(3);
+    // Until the third restart, nothing shows that it is a loop, so each was announced.
+    polls.alert.entries.length = 0;
+    return polls;
   }
 
   test.each([

@@ -311,16 +311,43 @@ describe('an incident', () => {
     expect(findOpenIncident(state)).toBeUndefined();
   });
 
-  test('mentions people once when it becomes an emergency, not at every flap', () => {
-    const state = night([
-      [0, 'ASS'],
-      [1, 'EEE'],
-      [2, 'ASS'],
-      [3, 'EEE'],
-      [4, 'ASS'],
-      [5, 'EEE'],
+  const flaps = (times: number) =>
+    Array.from({ length: times }, (_, at) => [[2 * at, 'EEE'] as const, [2 * at + 1, 'ASS'] as const]).flat();
+
+  const threadOf = ({ incidents }: SealState) =>
+    incidents[0].entries.map(({ state, mention }) => (mention ? 'mention' : state));
+
+  const colourOf = (state: SealState) =>
+    sealCard(state, state.incidents[0], { mention: [], stableMs, addresses: new Map() }).state;
+
+  test('mentions people again after an all-clear, and gives them another', () => {
+    expect(threadOf(night(flaps(2)))).toEqual(['success', 'mention', 'success']);
+  });
+
+  test('also does that in a thread that is muted, and if the nodes are sealed one by one', () => {
+    const steps = ['EEE', 'EES', 'AES', 'ASS', 'AES', 'ASS', 'AES', 'ASS', 'AES', 'ASS', 'AES', 'EEE', 'ASS'];
+    const state = night(steps.map((letters, at) => [at / 10, letters] as const));
+    expect(state.incidents[0].suppressed).toBeGreaterThan(0);
+    expect(threadOf(state).slice(-2)).toEqual(['mention', 'success']);
+  });
+
+  test('gets no all-clear in a loop, and so mentions nobody, until Vault stays up', () => {
+    const looping = healedAt(night(flaps(5)), 9, {});
+    expect(threadOf(looping).slice(3)).toEqual([
+      'mention',
+      'warning',
+      'failure',
+      'warning',
+      'failure',
+      'warning',
     ]);
-    expect(state.incidents[0]?.entries.filter(({ mention }) => mention)).toEqual([]);
+    expect(colourOf(looping)).toBe('warning');
+    const ended = updateSeals(looping, { at: start + 14 * minute, replicas: three('ASS') }, { stableMs });
+    expect(threadOf(ended).at(-1)).toBe('success');
+    expect(colourOf(ended)).toBe('success');
+  });
+
+  test('mentions people once when it becomes an emergency, not at every flap', () => {
     const later = night([
       [0, 'AES'],
       [1, 'EEE'],

@@ -376,8 +376,10 @@ function syncActions(target: string, { outcome, open }: Verdict, unmet: Inventor
     (each) =>
       causeOf(each) !== 'not-synced' && each.reason?.code !== 'mount-pending' && !isGuessedGap(each.reason),
   );
-  if (outcome === 'success' || isFutile || open.some(({ reason }) => reason?.code === 'added-key-unread'))
-    return [];
+  const needsGit = open.some(({ reason }) => reason?.code === 'added-key-unread');
+  // A sync doesn't reach an app whose ExternalSecret is gone.
+  const isOutOfReach = open.length > 0 && open.every(({ reason }) => reason?.code === 'secret-orphaned');
+  if (outcome === 'success' || isFutile || needsGit || isOutOfReach) return [];
   const command = botCommand('secret sync', { target });
   return [{ label: 'Sync', command, ...(outcome === 'incomplete' && { style: 'primary' as const }) }];
 }

@@ -36,7 +36,7 @@ export type Concern =
 /** A sync is only offered if none of the other steps has to come first. */
 export type Next =
   | { readonly is: 'way-back'; readonly item: WorkItem; readonly wayBack: NonNullable<WorkItem['wayBack']> }
-  | { readonly is: 'recover-copies' | 'clear-blocker' | 'sync' };
+  | { readonly is: 'recover-copies' | 'await-vault' | 'clear-blocker' | 'sync' };
 
 export interface Judgement {
   readonly delivery: Delivery;
@@ -102,18 +102,23 @@ function concernAfterDelivery(observed: Observed): Concern {
   return { is: observed.hasNeutralDoubt ? 'neutral-doubt' : 'complete' };
 }
 
-function nextOf({ open, hasLastCopies }: Observed, delivery: Delivery): Next {
+function nextOf({ open, hasLastCopies, outage }: Observed, delivery: Delivery): Next {
   if (hasLastCopies) return { is: 'recover-copies' };
+  if (outage?.code === 'vault-down') return { is: 'await-vault' };
   // Once the app has recovered, a sync is the right step.
   const item = open.find(
     ({ kind, isBeingChecked, wayBack }) =>
       wayBack && !isBeingChecked && (kind !== 'undelivered' || delivery === 'failing'),
   );
   if (item?.wayBack) return { is: 'way-back', item, wayBack: item.wayBack };
-  // A sync is refused while a password may not be set, and only repeats its result until an old value is confirmed gone.
+  return { is: isSyncBlocked(open) ? 'clear-blocker' : 'sync' };
+}
+
+/** A sync is refused while a password may not be set, and only repeats its result until an old value is confirmed gone. */
+function isSyncBlocked(open: readonly WorkItem[]): boolean {
   const blocker = findBlocker(open);
-  const isBlocked =
+  return (
     (blocker?.next === 'revoke' || blocker?.kind === 'password-not-set') &&
-    open.every(({ path }) => path === blocker.path);
-  return { is: isBlocked ? 'clear-blocker' : 'sync' };
+    open.every(({ path }) => path === blocker.path)
+  );
 }

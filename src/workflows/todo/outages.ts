@@ -16,6 +16,11 @@ export function outageTitle(outage: Outage): string {
   return `${outage.vault === undefined ? '' : `${outage.vault}: `}${describeVaultOutage(outage)}`;
 }
 
+/** For the views of secrets, where a node that is down changes nothing else. */
+export function outageLine(outage: Outage): string {
+  return `${outageTitle(outage)}${outage.code === 'nodes-down' ? ', but Vault is still serving secrets' : ''}.`;
+}
+
 export function describeVaultOutage(outage: VaultOutage): string {
   if (outage.code === 'data-lost') return lossTitles[outage.loss.code];
   if (outage.code === 'certificate-expiring') return 'Vault’s TLS certificate expires soon';

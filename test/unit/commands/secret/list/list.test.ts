@@ -73,6 +73,14 @@ describe('secret list', () => {
     );
   });
 
+  test('names a sealed node, although the others still serve', async () => {
+    const harness = openHarness();
+    harness.vault.seen[1].state = 'sealed';
+    expect((await harness.ask('secret list media')).lines).toContain(
+      'vault-1 is sealed, but Vault is still serving secrets.',
+    );
+  });
+
   test('says first that Vault fails although it is unsealed', async () => {
     const harness = openHarness();
     harness.vault.failing = { cause: 'requests-failing', why: 'Vault answered with HTTP 500' };

@@ -101,3 +101,19 @@ describe('secret status', () => {
     expect(wordsOf(card)).toContain('security/dex: “permission denied” (SecretSyncedError)');
   });
 });
+
+test('names a sealed node, although the others still serve', async () => {
+  const harness = openHarness();
+  harness.vault.seen[1].state = 'sealed';
+  expect((await harness.ask('secret status media/jellyfin')).lines).toContain(
+    'vault-1 is sealed, but Vault is still serving secrets.',
+  );
+});
+
+test('offers no sync while Vault is sealed', async () => {
+  const harness = openHarness();
+  harness.vault.seen = harness.vault.seen.map((each) => ({ ...each, state: 'sealed' }));
+  harness.vault.fails.set('metadata', fault('vault-sealed'));
+  const { actions } = await harness.ask('secret status media/jellyfin');
+  expect(actions.map(({ label }) => label)).not.toContain('Sync');
+});

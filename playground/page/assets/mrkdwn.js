@@ -41,7 +41,13 @@ function inline(line) {
 }
 
 function whole(part) {
-  return part.startsWith('`') ? h('code', {}, unescape(part.slice(1, -1))) : special(part.slice(1, -1));
+  return part.startsWith('`') ? code(unescape(part.slice(1, -1))) : special(part.slice(1, -1));
+}
+
+/** A browser would also wrap after a hyphen, in the middle of a flag. */
+function code(text) {
+  const words = text.split(/( +)/).map((word) => (word.includes('-') ? h('span', { class: 'word' }, word) : word));
+  return h('code', {}, words);
 }
 
 const styles = [

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Pool } from 'undici';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { storeWrappedResponse } from '../../src/adapters/clients/vault/auth.ts';
 import { connectVault, type VaultAdapter } from '../../src/adapters/clients/vault/connect.ts';
 import type { Call } from '../../src/core/async/call.ts';
@@ -52,13 +52,16 @@ async function seen(): Promise<Record<string, string>> {
   return Object.fromEntries(replicas.map(({ name, state }) => [name, state]));
 }
 
-/** The state that the bot sees if it knows no nodes, and a load balancer sends it to this one. */
-async function seenThrough({ address }: Replica): Promise<string | undefined> {
-  const auth = { kind: 'token-file', file: 'unused' } as const;
+/**
+ * The state that the bot sees if it knows no nodes, and a load balancer sends it to this one. An OpenBao standby may answer
+ * reads without a leader, so the bot needs its login, and keeps its client between polls, to find that writes fail.
+ */
+function watchThrough({ address }: Replica): () => Promise<string | undefined> {
+  const tokenFile = join(cluster().folder, 'raft-token');
+  const auth = { kind: 'kubernetes', mount: 'kubernetes', role: 'chatelaine', tokenFile } as const;
   const balanced = connectVault({ address, mount: VaultMount.parse('kv'), auth, log: silentLog });
-  const [only] = await balanced.vault.replicas(call());
-  await balanced.close();
-  return only?.state;
+  onTestFinished(() => balanced.close());
+  return async () => (await balanced.vault.replicas(call()))[0]?.state;
 }
 
 interface Said {
@@ -152,7 +155,7 @@ describe('three Raft nodes', () => {
       // OpenBao 2.6 and later omit is_self when it is false.
       expect(leader.body.is_self ?? false).toBe(isActive);
       expect(health).toBe(isActive ? 200 : 429);
-      await expect.poll(() => seenThrough(replica), { timeout: 20_000 }).toBe('active');
+      await expect.poll(watchThrough(replica), { timeout: 20_000 }).toBe('active');
     }
   });
 
@@ -284,7 +287,7 @@ describe('the whole cluster', () => {
     await expect
       .poll(async () => Object.values(await seen()).toSorted())
       .toEqual(['sealed', 'sealed', 'standby']);
-    await expect.poll(() => seenThrough(alone)).toBe('standby');
+    await expect.poll(watchThrough(alone), { timeout: 20_000 }).toBe('standby');
   });
 
   test('when sealed, reports the seal on each node and serves nothing else', async () => {

@@ -1,6 +1,7 @@
 /** Decides whether Vault and each of its nodes are healthy. */
 
 import type { Card } from '../../../src/core/cards/card.ts';
+import { findUnwatchedPeers, hasNodeList, type UnwatchedPeer } from '../../../src/core/ports/raft-members.ts';
 import type { Store, SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import type { SyncOutage } from '../../../src/core/ports/sync-health.ts';
 import type {
@@ -56,6 +57,8 @@ export interface VaultStatus {
   readonly certificate: ExpiringCertificate | undefined;
   readonly outages: readonly SyncOutage[];
   readonly raft: RaftStatus;
+  /** The Vault's name, unless it is the main one. */
+  readonly otherVault?: string | undefined;
   readonly session: VaultSession;
   readonly stores: readonly Store[];
   readonly secrets: readonly SyncedSecret[];
@@ -68,11 +71,16 @@ export interface VaultStatus {
   readonly now: number;
 }
 
-/** Finds the peers that couldn't replace a lost leader, and the nodes that aren't Raft peers. */
+/** Finds the peers that couldn't replace a lost leader or aren't configured, and the nodes that aren't Raft peers. */
 export function findRaftProblems(
   raft: RaftStatus,
   replicas: readonly Replica[],
-): Readonly<Record<'nonVoters' | 'unhealthy', readonly RaftPeer[]> & { outsiders: readonly Replica[] }> {
+): Readonly<
+  Record<'nonVoters' | 'unhealthy', readonly RaftPeer[]> & {
+    outsiders: readonly Replica[];
+    unlisted: readonly UnwatchedPeer[];
+  }
+> {
   const peers = raft.state === 'unknown' ? [] : raft.peers;
   // If no configured node name matches a Raft node ID, the names just differ, and every node would look missing.
   const areNamesKnown = peers.some(
@@ -83,6 +91,7 @@ export function findRaftProblems(
     nonVoters: peers.filter(({ role }) => role === 'non-voter'),
     // A node that is known to be sealed needs no second explanation.
     unhealthy: peers.filter(({ name, healthy }) => !healthy && !sealed.includes(name)),
+    unlisted: hasNodeList(replicas) ? findUnwatchedPeers(raft, replicas) : [],
     outsiders: replicas.filter(
       (each) => areNamesKnown && isWorking(each) && peerOf(each.name, raft) === undefined,
     ),

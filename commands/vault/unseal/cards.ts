@@ -2,6 +2,12 @@
 
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Action, Card, Text } from '../../../src/core/cards/card.ts';
+import {
+  hasNodeList,
+  listingAdvice,
+  type UnwatchedPeer,
+  unhealthyPeerLines,
+} from '../../../src/core/ports/raft-members.ts';
 import { type Replica, unsealCommand } from '../../../src/core/ports/vault.ts';
 import { migrationAdvice } from '../../../src/core/ports/vault-nodes.ts';
 import { listInProse, plural } from '../../../src/core/text.ts';
@@ -78,6 +84,24 @@ export function nothingToUnseal(requested: readonly Replica[], all: readonly Rep
       ...(others === '' ? [] : [`Other nodes: ${others}.`]),
     ],
     actions: problem === '' && others === '' ? [] : [checkAgainButton],
+  };
+}
+
+/** Vault can't be called unsealed while Raft has members that the bot doesn't poll. */
+export function withUnwatched(
+  card: Card,
+  peers: readonly UnwatchedPeer[],
+  nodes: readonly Replica[],
+  otherVault: string | undefined,
+): Card {
+  if (peers.length === 0) return card;
+  const names = listInProse(peers.map(({ name }) => name));
+  const title = `Can’t tell whether ${names} ${plural(peers.length, 'is', 'are')} unsealed`;
+  const advice = hasNodeList(nodes) ? [listingAdvice(peers, nodes, otherVault)] : [];
+  return {
+    ...card,
+    ...(card.state === 'success' && { state: 'warning', title, actions: [checkAgainButton] }),
+    lines: [...(card.lines ?? []), ...unhealthyPeerLines(peers), ...advice],
   };
 }
 

@@ -1,16 +1,18 @@
 /** `vault unseal`: shows key holders how to unseal Vault. */
 
 import { z } from 'zod';
+import { waitAtMost } from '../../../src/core/async/promises.ts';
 import type { Card } from '../../../src/core/cards/card.ts';
 import { targetCommandsInCard } from '../../../src/core/cards/commands.ts';
 import { type ChatelaineError, errorBeforeChange } from '../../../src/core/errors.ts';
-import type { Replica } from '../../../src/core/ports/vault.ts';
+import { findUnwatchedPeers, type UnwatchedPeer } from '../../../src/core/ports/raft-members.ts';
+import type { Replica, Vault } from '../../../src/core/ports/vault.ts';
 import { quote } from '../../../src/core/sanitize.ts';
-import { defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
+import { type CommandContext, defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import { canBeUnsealed, needsUnsealKeys } from '../../../src/workflows/health/seal-state.ts';
 import { sealedNamespaceOf } from '../../../src/workflows/health/wording.ts';
 import { combineVaultCards, selectVaults, vaultArgument } from '../select-vaults.ts';
-import { autoUnsealCard, guideCard, namespaceCard, nothingToUnseal } from './cards.ts';
+import { autoUnsealCard, guideCard, namespaceCard, nothingToUnseal, withUnwatched } from './cards.ts';
 
 const schema = z.object({
   replica: z.string().min(1).max(63).optional().meta({
@@ -43,20 +45,19 @@ export const unseal = defineCommand({
   positional: ['replica'],
   async handler(context, { replica: typed, vault: vaultName }) {
     const selected = await Promise.all(
-      selectVaults(context, 'read', vaultName).map(async ({ name, views: [{ vault }] }) => ({
-        name,
-        all: await vault.replicas(context.call),
-      })),
+      selectVaults(context, 'read', vaultName).map(async ({ name, recordName, views: [{ vault }] }) => {
+        const all = await vault.replicas(context.call);
+        return { name, recordName, all, unwatched: await readUnwatched(vault, all, context) };
+      }),
     );
-    const cards = selected.flatMap(({ name, all }) => {
+    const cards = selected.flatMap(({ name, recordName, all, unwatched }) => {
       const nodes = all.filter((each) => typed === undefined || each.name === typed);
       // `/vault unseal staging` names a Vault instead of a node.
       const requested = nodes.length === 0 && typed === name ? all : nodes;
       if (requested.length === 0) return [];
+      const card = withUnwatched(unsealCard(requested, all), unwatched, all, recordName);
       // The bot can reach a node at an in-cluster URL only if the node runs in the bot's own cluster.
-      return [
-        { name, card: targetCommandsInCard(unsealCard(requested, all), { cluster: context.fleet.home }) },
-      ];
+      return [{ name, card: targetCommandsInCard(card, { cluster: context.fleet.home }) }];
     });
     if (cards.length === 0)
       throw unknownReplica(
@@ -67,6 +68,19 @@ export const unseal = defineCommand({
     return { card: combineVaultCards(cards, { command: 'vault unseal', allWell }) };
   },
 });
+
+/** Only the leader knows the members, and the key holders mustn't wait for a Vault that hangs. */
+async function readUnwatched(
+  vault: Vault,
+  nodes: readonly Replica[],
+  { clock, call }: CommandContext,
+): Promise<readonly UnwatchedPeer[]> {
+  if (!nodes.some(({ state }) => state === 'active')) return [];
+  const raft = await waitAtMost(clock, raftWaitMs, vault.raft(call));
+  return raft === undefined ? [] : findUnwatchedPeers(raft, nodes);
+}
+
+const raftWaitMs = 3_000;
 
 function unsealCard(requested: readonly Replica[], all: readonly Replica[]): Card {
   const namespace = sealedNamespaceOf(requested);

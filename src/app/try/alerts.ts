@@ -1,8 +1,9 @@
-/** The wording of a trial's alerts. Each claims only what one address shows. */
+/** The wording of a trial's alerts. Each claims only what one address and Raft show. */
 
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card, Inline, Text } from '../../core/cards/card.ts';
 import { shell } from '../../core/cards/shell-command.ts';
+import { unhealthyPeerLines } from '../../core/ports/raft-members.ts';
 import { podTarget, type Replica } from '../../core/ports/vault.ts';
 import { instructions } from '../../workflows/health/instructions.ts';
 import { showVaultStatus } from '../../workflows/todo/outages.ts';
@@ -84,14 +85,24 @@ function outageCard(node: Replica): Card {
 const standbyLine =
   'It is a standby. If all nodes were sealed, they may need half a minute to elect a leader.';
 
-function allClear({ node, wasDown }: Extract<VaultNews, { kind: 'changed' }>): Card {
+function allClear({ node, wasDown, raft }: Extract<VaultNews, { kind: 'changed' }>): Card {
+  const unhealthy = unhealthyPeerLines(raft?.state === 'known' ? raft.peers : []);
+  if (unhealthy.length > 0)
+    return {
+      state: 'warning',
+      title: `The Vault node at ${hostOf(node)} is unsealed, but another node needs attention`,
+      lines: [...unhealthy, 'Another message will follow once every node is healthy.'],
+      actions: [showVaultStatus],
+    };
+  const isUnchecked = raft?.state === 'unknown' && raft.isAbsent !== true;
   return {
-    state: 'success',
+    state: isUnchecked ? 'info' : 'success',
     title: wasDown
       ? `The Vault node at ${hostOf(node)} is unsealed again`
       : 'This laptop can see Vault again, and it is unsealed',
     lines: [
       ...(node.state === 'standby' ? [standbyLine] : []),
+      ...(isUnchecked ? [`Couldn’t check Vault’s other nodes: ${raft.why}.`] : []),
       'Unlike the installed bot, a trial doesn’t check for lost data, or resync secrets that failed.',
     ],
     actions: [{ label: 'List failing secrets', command: botCommand('secret list', { failing: true }) }],

@@ -346,6 +346,8 @@ export interface Replica extends TlsMismatch {
    * many exist.
    */
   readonly unseal?: { readonly given: number; readonly needed: number; readonly of: number };
+  /** How many unseal or recovery keys are required, and how many exist. Only an unsealed node has it. */
+  readonly keyShares?: { readonly needed: number; readonly of: number };
   /** The auto-unseal mechanism, if there is one: `transit key`, `AWS KMS key`. */
   readonly unsealKey?: string;
   /** Set if the node is `sealed` only because the bot's namespace is. It is the path of that namespace. */
@@ -410,7 +412,8 @@ export type RaftStatus =
       /** Sorted by name. */
       readonly peers: readonly RaftPeer[];
     }
-  | { readonly state: 'unknown'; readonly why: string };
+  /** `isAbsent` is set if Vault has other storage. */
+  | { readonly state: 'unknown'; readonly why: string; readonly isAbsent?: true };
 
 export interface RaftPeer {
   /** The Raft node ID, or the pod's name if the ID is random. */

@@ -8,6 +8,7 @@ import { dataRecord } from '../../workflows/lost-data/record.ts';
 import { clusterRecord } from './cluster/incidents.ts';
 import { failureRecord } from './failure/incidents.ts';
 import { linkRecord } from './link/incidents.ts';
+import { memberRecord } from './members/incidents.ts';
 import { referenceRecord } from './reference/incidents.ts';
 import { snapshotRecord } from './snapshot/incidents.ts';
 
@@ -18,6 +19,7 @@ export const incidentRecords: readonly {
 }[] = [
   { record: sealRecord, subject: 'Vault or one of its nodes' },
   { record: restartRecord, subject: 'a Vault node that keeps restarting' },
+  { record: memberRecord, subject: 'a Vault node that isn’t configured' },
   { record: dataRecord, subject: 'data that Vault may have lost' },
   { record: linkRecord, subject: 'External Secrets, a secret store or Vault’s TLS certificate' },
   { record: failureRecord, subject: 'failing ExternalSecrets' },

@@ -230,7 +230,7 @@ function adapterFor(mount: VaultMount, login: Connection): VaultAdapter {
     capabilities: (path, call) => fetchCapabilities(send, path, call),
     inspector(reads) {
       if (auth.kind === 'own-token') throw new Error('The doctor needs the bot’s own login');
-      return createVaultDoctorCheck({ connection, address, auth, vault, reads });
+      return createVaultDoctorCheck({ connection, address, name, auth, vault, reads });
     },
     withMount: (other) => adapterFor(other, login),
     start() {

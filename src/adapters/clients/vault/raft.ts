@@ -38,7 +38,8 @@ export async function readRaft(kv: Pick<Kv, 'send'>, call: Call): Promise<RaftSt
   const info = queryInfo('read', raftPath, 'reading the Raft state');
   return attempt(call, async () => {
     const response = await kv.send(info, { method: 'GET', path: raftPath }, call);
-    if (isWithoutRaft(response)) return unavailable('Vault doesn’t use Raft storage');
+    if (isWithoutRaft(response))
+      return { state: 'unknown', why: 'Vault doesn’t use Raft storage', isAbsent: true };
     // The response is empty if autopilot is disabled.
     if (response.status === 404 || response.status === 204) return unavailable('Raft autopilot is disabled');
     if (response.status !== 200) return unavailable(responseError(info, response).problem);

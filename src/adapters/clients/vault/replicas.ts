@@ -83,6 +83,7 @@ function replicaState(seal: z.infer<typeof SealStatus>, leaderResponse: HttpResp
   }
   return {
     state: leader.is_self || !leader.ha_enabled ? 'active' : 'standby',
+    keyShares: { needed: seal.t, of: seal.n },
     raftIndex: leader.raft_committed_index,
   };
 }

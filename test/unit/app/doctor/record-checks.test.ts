@@ -22,6 +22,7 @@ test('an older release may ignore only these kinds of record', () => {
       .filter(isOptionalKind),
   ).toEqual([
     'optional-incident-restarts',
+    'optional-incident-members',
     'optional-incident-references',
     'optional-new-mounts',
     'optional-last-readers',

@@ -1,6 +1,7 @@
 /** Which changes of Vault's state a trial reports. */
 
 import { expect, test } from 'vitest';
+import { alertCard } from '../../../../src/app/try/alerts.ts';
 import { pollMs, type VaultNews, VaultWatch } from '../../../../src/app/try/vault-watch.ts';
 import type { Replica } from '../../../../src/core/ports/vault.ts';
 
@@ -16,7 +17,12 @@ function setUp() {
   const time = { now: 0 };
   let current = active;
   const replicas = async () => [{ name: 'vault', address: 'https://vault.invalid', ...current }];
-  const watch = new VaultWatch({ replicas }, { now: () => time.now });
+  const other = { name: 'vault-1', healthy: true };
+  const raft = { status: { state: 'known', peers: [other] } };
+  const watch = new VaultWatch(
+    { replicas, raft: async () => structuredClone(raft.status) },
+    { now: () => time.now },
+  );
   /** Three polls in a row confirm a change. */
   async function poll(status: Status, times = 3): Promise<readonly VaultNews[]> {
     current = status;
@@ -27,7 +33,7 @@ function setUp() {
     }
     return news;
   }
-  return { time, poll };
+  return { time, poll, other, raft };
 }
 
 test('short gaps aren’t reported, and don’t add up', async () => {
@@ -40,6 +46,27 @@ test('a node that alternates between sealed and unreachable is reported', async 
   await poll(sealed, 1);
   await poll(unreachable, 1);
   expect(await poll(sealed, 1)).toMatchObject([{ sight: 'down', since: 0 }]);
+});
+
+const coloursOf = (news: readonly VaultNews[]) => news.map((each) => alertCard(each, '').state);
+
+test('the all-clear waits for another Raft member, which may be the node that was sealed', async () => {
+  const { poll, other } = setUp();
+  await poll(unreachable);
+  other.healthy = false;
+  expect(coloursOf(await poll(active, 20))).toEqual(['warning']);
+  other.healthy = true;
+  expect(coloursOf(await poll(active, 20))).toEqual(['success']);
+});
+
+test.each([
+  [{ why: 'permission denied' }, 'info'],
+  [{ isAbsent: true }, 'success'],
+])('if the Raft state is unknown (%o), the all-clear is %s', async (unknown, colour) => {
+  const { poll, raft } = setUp();
+  await poll(sealed);
+  raft.status = { state: 'unknown', ...unknown };
+  expect(coloursOf(await poll(active, 20))).toEqual([colour]);
 });
 
 test('each change is reported once, with the time of its first poll', async () => {

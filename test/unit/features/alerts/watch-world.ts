@@ -157,6 +157,7 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
                 mount: adapter.vault.mount,
                 metadata: (path) => world.metadata(path),
                 replicas: (call) => (watched ?? adapter.vault).replicas(call),
+                raft: async () => ({ state: 'unknown', why: 'Vault doesn’t use Raft storage' }),
                 async fault(_call, maxAgeMs) {
                   world.faultMaxAges.push(maxAgeMs);
                   return world.fault;

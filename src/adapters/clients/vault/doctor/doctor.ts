@@ -12,7 +12,7 @@ import { inspectAuth } from './auth.ts';
 import { checkCertificate, inspectFault } from './health.ts';
 import { inspectPolicy, type VaultReads } from './policy.ts';
 import { checkRelease } from './release.ts';
-import { checkReplicas, inspectClocks } from './replicas.ts';
+import { checkReplicas, inspectClocks, inspectMembers } from './replicas.ts';
 import { inspectPaths } from './secrets.ts';
 import { inspectService } from './service.ts';
 
@@ -22,6 +22,8 @@ export interface VaultDoctorOptions {
   readonly connection: VaultConnection;
   /** The URL that the bot sends its requests to. */
   readonly address: string;
+  /** The Vault's name, unless it is the main one. */
+  readonly name?: string | undefined;
   readonly auth: VaultAuth;
   readonly vault: Vault;
   readonly reads: (call: Call) => Promise<VaultReads>;
@@ -48,6 +50,7 @@ export function createVaultDoctorCheck(options: VaultDoctorOptions): DoctorCheck
           : await inspectWithToken(options, issued.token, call);
       return [
         ...checkReplicas(states),
+        ...(issued === undefined ? [] : await inspectMembers(options, states, call)),
         ...health,
         ...checkCertificate(vault.expiringCertificate()),
         ...checkRelease(states),

@@ -1,10 +1,22 @@
 /** Doctor checks for the Vault nodes. */
 
+import type { Call } from '../../../../core/async/call.ts';
 import { botCommand } from '../../../../core/cards/bot-command.ts';
 import type { Text } from '../../../../core/cards/card.ts';
 import { checkClock } from '../../../../core/ports/clock-skew.ts';
 import { type Finding, findingsFor } from '../../../../core/ports/doctor.ts';
-import { type Replica, unsealCommand, unsealNamespaceAdvice } from '../../../../core/ports/vault.ts';
+import {
+  describeUnlistedPeers,
+  findUnwatchedPeers,
+  hasNodeList,
+  listingAdvice,
+} from '../../../../core/ports/raft-members.ts';
+import {
+  type Replica,
+  unsealCommand,
+  unsealNamespaceAdvice,
+  type Vault,
+} from '../../../../core/ports/vault.ts';
 import {
   certificateAdvice,
   hiddenSealAdvice,
@@ -19,6 +31,7 @@ import {
   migrationAdvice,
   removedAdvice,
 } from '../../../../core/ports/vault-nodes.ts';
+import { count } from '../../../../core/text.ts';
 import { type ReplicaAddress, statusRequest } from '../replicas.ts';
 import type { VaultConnection } from '../request.ts';
 
@@ -67,6 +80,19 @@ export function checkReplicas(replicas: readonly Replica[]): readonly Finding[] 
         outageAdvice(replicas),
       );
   return [first, ...each, ...checkServerVersions(replicas)];
+}
+
+/** Without a list of nodes, the configuration's check already asks for one. */
+export async function inspectMembers(
+  { vault, name }: { readonly vault: Pick<Vault, 'raft'>; readonly name?: string | undefined },
+  replicas: readonly Replica[],
+  call: Call,
+): Promise<readonly Finding[]> {
+  if (!hasNodeList(replicas) || !replicas.some(({ state }) => state === 'active')) return [];
+  const peers = findUnwatchedPeers(await vault.raft(call), replicas);
+  if (peers.length === 0) return [];
+  const evidence = `Raft has more members than the ${count(replicas.length, 'configured node')}`;
+  return [findings.warning(describeUnlistedPeers(peers), evidence, listingAdvice(peers, replicas, name))];
 }
 
 function outageAdvice(replicas: readonly Replica[]): Text {

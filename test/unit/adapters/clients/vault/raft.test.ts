@@ -76,6 +76,10 @@ describe('the Raft state', () => {
     [200, { data: { servers: 'none' } }, 'Vault returned an unrecognised response'],
     [503, { errors: ['Vault is sealed'] }, 'Vault is sealed'],
   ])('is unknown after status %i, and the reason is reported', async (status, body, why) => {
-    expect(await read(status, body)).toEqual({ state: 'unknown', why });
+    expect(await read(status, body)).toEqual({
+      state: 'unknown',
+      why,
+      isAbsent: why.endsWith('Raft storage') || undefined,
+    });
   });
 });

@@ -154,3 +154,8 @@ test('uses few connections for many calls', async () => {
   for (let calls = 0; calls < 50; calls += 1) await world.adapter.vault.metadata(jellyfin, call());
   expect(await world.standIn.connections()).toBeLessThanOrEqual(8);
 });
+
+test('an unsealed node reports the numbers of its unseal keys', async () => {
+  world = await openWorld();
+  expect((await world.adapter.vault.replicas(call()))[0].keyShares).toEqual({ needed: 3, of: 5 });
+});

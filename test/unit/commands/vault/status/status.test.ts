@@ -173,3 +173,14 @@ describe('vault status', () => {
     expect(wordsOf(card)).toContain('ExternalSecrets: forbidden');
   });
 });
+
+test('isn’t green while Raft has a member that the configuration doesn’t list', async () => {
+  const harness = openHarness();
+  harness.vault.seen = [{ ...harness.vault.seen[0], address: 'http://vault-0.vault-internal:8200' }];
+  const card = await harness.ask('vault status');
+  expect(card).toMatchObject({
+    state: 'warning',
+    title: 'Vault is up, but vault-1 isn’t in the bot’s list of Vault nodes',
+  });
+  expect(wordsOf(card)).toContain('add to vault.replicas: { name: vault-1');
+});

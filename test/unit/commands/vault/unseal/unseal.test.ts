@@ -112,3 +112,11 @@ describe('vault unseal', () => {
     expect(harness.log).toEqual([]);
   });
 });
+
+test('isn’t green while Raft has a member that the configuration doesn’t list', async () => {
+  const harness = openHarness();
+  harness.vault.seen = [{ ...harness.vault.seen[0], address: 'http://vault-0.vault-internal:8200' }];
+  const card = await harness.ask('vault unseal');
+  expect(card).toMatchObject({ state: 'warning', title: 'Can’t tell whether vault-1 is unsealed' });
+  expect(wordsOf(card)).toContain('add to vault.replicas: { name: vault-1');
+});

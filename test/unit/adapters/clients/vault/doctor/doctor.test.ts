@@ -369,3 +369,18 @@ test.each([
     evidence,
   );
 });
+
+test('warns about Raft members that the configuration doesn’t list', async () => {
+  const adapter = connectVault({
+    address: world.standIn.url,
+    mount,
+    auth: { kind: 'kubernetes', mount: 'kubernetes', role: 'chatelaine', tokenFile: world.tokenFile },
+    replicas: [{ name: 'vault-0', address: world.standIn.replicas[0].url }],
+    log: silentLog,
+  });
+  const found = await inspect(paths, { adapter });
+  await adapter.close();
+  expect(problemsIn(found)).toContainEqual(
+    expect.stringContaining('warning: vault-1 and vault-2 aren’t in the bot’s list of Vault nodes'),
+  );
+});

@@ -8,7 +8,11 @@ import { noteSteps, planSettings } from '../../src/core/plan.ts';
 import { shownVaultName } from '../../src/core/ports/fleet.ts';
 import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 import { noteProblem } from '../../src/workflows/health/confirmation-note.ts';
-import { confirmable, confirmationTexts } from '../../src/workflows/health/confirmations.ts';
+import {
+  confirmable,
+  confirmationTexts,
+  currentKeyShares,
+} from '../../src/workflows/health/confirmations.ts';
 import { aboutVault } from '../../src/workflows/health/named-vault.ts';
 import { confirmDataCommand, restartLines } from '../../src/workflows/lost-data/cards.ts';
 import {
@@ -89,14 +93,23 @@ export const confirm = defineCommand({
     context.reviewPlan([
       { action: 'save-record', name: item, vault: name, settings: planSettings({ note }) },
     ]);
-    const { at } = await recovery.confirmations.record(item, { by: actor, note, vault }, call);
+    const keyShares =
+      item === 'shares' ? currentKeyShares(await selected.views[0].vault.replicas(call)) : undefined;
+    const { at } = await recovery.confirmations.record(item, { by: actor, note, vault, keyShares }, call);
     const { title, claim, validDays } = confirmationTexts[item];
     const until = new Date(Date.parse(at) + validDays * 86_400_000).toISOString();
     return {
       card: aboutVault(name, {
         state: 'success',
         title: `Confirmed: ${title.toLowerCase()}`,
-        lines: [`You confirmed that ${claim}.`, ['This confirmation is valid until ', { time: until }, '.']],
+        lines: [
+          `You confirmed that ${claim}.`,
+          [
+            'This confirmation is valid until ',
+            { time: until },
+            item === 'shares' ? '. Confirm again if the keys are replaced.' : '.',
+          ],
+        ],
         actions: [{ label: 'Show checklist', command: botCommand('vault readiness') }],
       }),
     };

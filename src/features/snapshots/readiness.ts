@@ -13,6 +13,7 @@ import {
   Confirmation,
   confirmable,
   confirmationTexts,
+  isBeforeRekey,
 } from '../../workflows/health/confirmations.ts';
 
 export interface ReadinessFacts {
@@ -82,10 +83,21 @@ function titleOf(item: Confirmable, { replicas }: ReadinessFacts): string {
 }
 
 function confirmationStep(item: Confirmable, facts: ReadinessFacts): Step {
-  const title = titleOf(item, facts);
   if (typeof facts.confirmations === 'string')
-    return { text: `${title}: unknown (${facts.confirmations})`, state: 'unverifiable' };
-  const confirmations = facts.confirmations.filter((each) => each.item === item);
+    return { text: `${titleOf(item, facts)}: unknown (${facts.confirmations})`, state: 'unverifiable' };
+  const all = facts.confirmations.filter((each) => each.item === item);
+  const current = all.filter((each) => !isBeforeRekey(each, facts.replicas));
+  const step = stepFrom(current, item, facts);
+  return current.length < all.length && step.state !== 'done'
+    ? {
+        ...step,
+        text: [...[step.text].flat(), '. Earlier confirmations don’t count, because the keys were replaced'],
+      }
+    : step;
+}
+
+function stepFrom(confirmations: readonly Confirmation[], item: Confirmable, facts: ReadinessFacts): Step {
+  const title = titleOf(item, facts);
   if (item === 'shares' && facts.shareHolders.length > 0) return shareHoldersStep(confirmations, facts);
   const [newest] = confirmations;
   if (newest === undefined) {

@@ -1,9 +1,11 @@
 /** Stores people's confirmations of the restore prerequisites that the bot can't check. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import type { Clock } from '../../core/clock.ts';
 import { type Actor, StoredActor } from '../../core/names/names.ts';
+import type { Replica } from '../../core/ports/vault.ts';
 import type { RecordKind, RecordStore, Records } from '../../engine/records/records.ts';
 import { isFromTerminal } from '../../engine/records/signature.ts';
 
@@ -17,6 +19,8 @@ export const Confirmation = z.strictObject({
   by: StoredActor,
   at: z.iso.datetime(),
   note: z.string().max(200).optional(),
+  /** For `shares`: the numbers of keys at the time, if a node reported them. */
+  keyShares: z.strictObject({ needed: z.int(), of: z.int() }).optional(),
   /** Absent for the main Vault. */
   vault: z.string().max(63).optional(),
 });
@@ -32,6 +36,17 @@ export const confirmationRecords: RecordKind<Confirmation> = {
   formats: { newest: 2, of: ({ vault }) => (vault === undefined ? 1 : 2) },
   terminalMaySign: ({ by }, signer) => isFromTerminal({ actor: by }, signer),
 };
+
+/** A standby may still have the numbers from before a rekey. */
+export function currentKeyShares(replicas: readonly Replica[]): Confirmation['keyShares'] {
+  return replicas.find(({ state }) => state === 'active')?.keyShares;
+}
+
+/** Vault has no ID for a set of keys, so a rekey only shows if it changes their numbers. */
+export function isBeforeRekey({ keyShares }: Confirmation, replicas: readonly Replica[]): boolean {
+  const current = currentKeyShares(replicas);
+  return keyShares !== undefined && current !== undefined && !isDeepStrictEqual(keyShares, current);
+}
 
 /** Stores the newest confirmation of each person for each item. */
 export class Confirmations {
@@ -61,7 +76,12 @@ export class Confirmations {
    */
   async record(
     item: Confirmable,
-    { by, note, vault }: { readonly by: Actor } & Pick<Confirmation, 'note' | 'vault'>,
+    {
+      by,
+      note,
+      vault,
+      keyShares,
+    }: { readonly by: Actor } & Pick<Confirmation, 'note' | 'vault' | 'keyShares'>,
     call: Call,
   ): Promise<Confirmation> {
     const at = new Date(this.#clock.now()).toISOString();
@@ -70,6 +90,7 @@ export class Confirmations {
       by: { ...by, name: by.name.slice(0, 120) },
       at,
       note,
+      keyShares,
       ...(vault && { vault }),
     });
     const id = confirmationRecords.id?.(confirmation);

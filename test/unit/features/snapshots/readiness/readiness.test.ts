@@ -55,6 +55,20 @@ describe('vault readiness', () => {
     expect(words).toContain('Recovery keys (a restore also requires the transit key): confirmed by 0 of 2');
   });
 
+  test('asks for new confirmations after a rekey that changes the numbers of keys', async () => {
+    const harness = openWith({ cronJob, lastGood: ago(2), runs: [] });
+    const rekey = (needed: number) => {
+      harness.vault.seen = harness.vault.seen.map((each) => ({ ...each, keyShares: { needed, of: 5 } }));
+    };
+    rekey(3);
+    await harness.ask('vault confirm shares');
+    expect(shownText(await harness.ask('vault readiness'))).toContain('Unseal keys: confirmed by 1 of 2');
+    rekey(2);
+    expect(shownText(await harness.ask('vault readiness'))).toMatch(
+      /confirmed by 0 of 2.*keys were replaced/,
+    );
+  });
+
   test('succeeds once everything is checked or confirmed', async () => {
     const harness = openWith({ cronJob, lastGood: ago(2), runs: [] });
     for (const item of ['restore-drill', 'age-key', 'root-token', 'audit-device', 'shares'])

@@ -30,7 +30,7 @@ export const searchText = {
   'read a format that earlier releases stored': {
     'src/features/init/site/helm.ts': 1,
     'src/features/migrate/convert-proposal.ts': 3,
-    'src/repository/notes.ts': 1,
+    'src/engine/records/upgrade.ts': 1,
   },
   'read a shell command, which journals store as text': {
     'src/changes/entry/command.ts': 1,
@@ -49,7 +49,8 @@ export const inspectOutput = {
     'src/core/cards/shell-command.ts': 2,
     'src/features/migrate/convert-proposal.ts': 1,
     'src/interfaces/slack/answer/button.ts': 4,
-    'src/repository/notes.ts': 2,
+    'src/engine/records/upgrade.ts': 1,
+    'src/repository/notes.ts': 1,
   },
   'add a flag to a command in an error’s text, unless it already has the flag': {
     'src/interfaces/dispatcher/plan/review.ts': 1,

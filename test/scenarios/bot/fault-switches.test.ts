@@ -174,12 +174,12 @@ test.each(outages)('$id gets one alert, and one all-clear', (outage) =>
 test.each(slackFaults)('%s leaves one alert about a seal, which turns green', (id) =>
   inWatchedPlayground({}, async ({ turn, act, alerts }) => {
     const nodes = ['vault-2', 'vault-1', 'vault-0'];
-    await turn(id, true);
-    for (const node of nodes) {
-      await act('replicas', node, 'seal');
-      await passSeconds(1.5);
+    // Some faults count down, so renew them until the alert has had to change.
+    for (let tick = 0; tick < 150; tick += 1) {
+      await turn(id, true);
+      if (tick % 30 === 0 && tick < 90) await act('replicas', nodes[tick / 30], 'seal');
+      await passSeconds(0.1);
     }
-    await passSeconds(15);
     await turn(id, false);
     await until('the alert is red', () => alerts()[0]?.state === 'failure', 90_000);
     for (const node of nodes) await act('replicas', node, 'unseal');

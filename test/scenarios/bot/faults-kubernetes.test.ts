@@ -81,7 +81,7 @@ describe('Kubernetes', () => {
     await expectCard(
       world,
       '/secret list media',
-      'info',
+      'warning',
       'media/unread',
       'this information may be out of date',
     );

@@ -1,6 +1,5 @@
 /** Creates the monitor that reports the API server of the bot's own cluster. */
 
-import { z } from 'zod';
 import type { Cluster } from '../../../core/ports/cluster.ts';
 import { duplicateCard, showTodoAction } from '../cards.ts';
 import { Monitor } from '../monitor.ts';
@@ -19,9 +18,8 @@ export function monitorApiServer(
   return new Monitor<ApiServerState, ApiServerObservation>({
     ...withClusterTiming(options),
     subject: 'API server',
-    role: () => 'alone',
     runsAlone: true,
-    record: { name: 'api-server', schema: z.never(), empty: { last: 0, incidents: [] } },
+    record: { name: 'api-server', empty: { last: 0, incidents: [] } },
     sharedName: ({ id }) => id,
     async observe(_, { incidents }) {
       const isBack = !options.apiServerOutage() && incidents.some(({ calmSince }) => !calmSince);

@@ -81,6 +81,16 @@ test.each([
   expect(state.incidents).toHaveLength(incidents);
 });
 
+test.each([
+  [false, 1],
+  [true, 0],
+])('with isApiServerDown %s, broken watches open %i incidents', (isApiServerDown, incidents) => {
+  const seen = [{ id: 'kv', vault: 'main', caches: { problems: ['no answer'] }, health: [], stores: [] }];
+  const chain = { ...chainWith('healthy'), isApiServerDown };
+  const { state } = decideSync({ state: none, seen, at }, { graceMs: 0, stableMs: 0 }, chain);
+  expect(state.incidents).toHaveLength(incidents);
+});
+
 // Each check has its time, the controller's state, and the time of the latest refresh. The times are in seconds.
 test.each([
   ['counts just before the controller is available', '10 down 9, 20 down 9, 30 up 9', true],

@@ -63,3 +63,18 @@ test('silence is no recovery from a crash', async () => {
 test('an incident begins with the silence, so that the resync covers what failed meanwhile', async () => {
   expect(await incidentsAfter(silence(16))).toMatchObject([{ since: new Date(2_000).toISOString() }]);
 });
+
+test('a pod that doesn’t know the paths in use yet has no evidence that a policy was repaired', async () => {
+  const observer = new VaultObserver({
+    vault: {
+      replicas: async () => [{ name: 'vault-0', address: '', state: 'active' }],
+      fault: async () => undefined,
+    },
+    cluster: { health: () => ({ ready: false }) },
+    clock: { now: () => 0, monotonic: () => 0, sleep: () => new Promise(() => {}) },
+    pollMs: 1_500,
+    failingMs: 60_000,
+  });
+  const state = { ...initialSealState, fault: { cause: 'policy-denied' } };
+  expect((await observer.observe(call, state, [])).evidence).toBe('unknown');
+});

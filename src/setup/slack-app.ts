@@ -1,4 +1,4 @@
-/** Builds the link that creates the Slack app with all its settings filled in. */
+/** Tells a person how to create the Slack app with all its settings. */
 
 /** The content of manifests/slack/app-manifest.yaml, which explains the settings but isn't part of the bundle. */
 const manifest = {
@@ -77,6 +77,18 @@ const manifest = {
   },
 };
 
-export function slackAppLink(): string {
-  return `https://api.slack.com/apps?new_app=1&manifest_json=${encodeURIComponent(JSON.stringify(manifest))}`;
+export const slackAppsUrl = 'https://api.slack.com/apps';
+
+/**
+ * The manifest is pasted, because terminals cut a link that contains it, and Slack's dialog may drop it
+ * (vellum-ai/vellum-assistant#39141). It is on one line, so that a triple click selects it.
+ */
+export function slackAppSteps(): string {
+  return [
+    `To create the Slack app, open ${slackAppsUrl}, choose “Create New App” and “From a manifest”, and paste this line as JSON:`,
+    '',
+    JSON.stringify(manifest),
+    '',
+    'Then create and install the app. Slack may show both of its tokens at once, so keep that page open.',
+  ].join('\n');
 }

@@ -3,7 +3,7 @@
 import { capitalise } from '../../core/cards/card.ts';
 import { findWrongSlackShape, type SlackTokenKind, slackTokens } from '../../core/token-shapes.ts';
 import type { Questions } from '../../interfaces/terminal/questions.ts';
-import { slackAppLink } from '../../setup/slack-app.ts';
+import { slackAppSteps } from '../../setup/slack-app.ts';
 
 export interface SlackTokens {
   readonly bot: string;
@@ -22,21 +22,18 @@ interface TokenSource {
 const kinds = {
   bot: {
     variable: 'SLACK_BOT_TOKEN',
-    where: 'On the app’s page, open “OAuth & Permissions”, and install the app to your workspace.',
+    where: 'The bot token is also on the app’s page, under “OAuth & Permissions”.',
   },
   app: {
     variable: 'SLACK_APP_TOKEN',
     where:
-      'Open “Basic Information”, then “App-Level Tokens”, and generate a token with the scope connections:write.',
+      'Unless Slack has shown it, open “Basic Information”, then “App-Level Tokens”, and generate a token with the scope connections:write.',
   },
 } as const;
 
 /** Asks until Slack accepts both tokens. */
 export async function obtainTokens(source: TokenSource): Promise<SlackTokens> {
-  if (!source.env[kinds.bot.variable])
-    source.write(
-      `\nOpen this link to create the Slack app, unless you already have it:\n\n${slackAppLink()}\n\nIf Slack shows an empty manifest, paste the output of: chatelaine docs manifests/slack/app-manifest.yaml\n`,
-    );
+  if (!source.env[kinds.bot.variable]) source.write(`\n${slackAppSteps()}\n`);
   const bot = await obtainToken(source, 'bot', (token) => source.findProblem(token));
   const app = await obtainToken(source, 'app', (token) => source.findProblem(bot, token));
   return { bot, app };

@@ -78,7 +78,7 @@ describe.runIf(process.platform === 'linux').concurrent('chatelaine try', () => 
     const { vault, received, home } = world;
     const trial = world.start();
     expect(await trial.answer(/Paste the bot token/, app.appToken)).toMatch(
-      /\nhttps:\/\/api.slack.com\/apps\S+\n/,
+      /From a manifest.*\n\{"display_information.*\}\n/s,
     );
     expect(await trial.answer(/Paste the bot token/, vault.rootToken)).toContain(
       'That is the app-level token',

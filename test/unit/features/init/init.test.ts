@@ -487,14 +487,14 @@ test('detects a store of the openBao provider', async () => {
   });
 });
 
-test('prints a link that creates the Slack app from its manifest', async () => {
+test('prints the Slack app’s manifest on a line of its own', async () => {
   const { text } = await (await open()).init({ ...replies(), 'bot token': 'Ctrl-D' });
-  const link = new URL(/^https:\S+new_app=1\S+$/m.exec(text)?.[0] ?? '');
+  const [printed] = /^\{"display_information.*$/m.exec(text);
   const manifest = await readFile(
     new URL('../../../../manifests/slack/app-manifest.yaml', import.meta.url),
     'utf8',
   );
-  expect(JSON.parse(link.searchParams.get('manifest_json') ?? '')).toEqual(parse(manifest));
+  expect(JSON.parse(printed)).toEqual(parse(manifest));
 });
 
 test('offers to set up Vault at the end, but not with --yes alone', async () => {

@@ -27,6 +27,7 @@ test.each([
 
 test.each([
   ['is empty', () => read('\ufeff\n')],
+  ['has only spaces', () => read('  \n')],
   ['not a UTF-8', () => read(Buffer.from([0xff]))],
   ['UTF-16', () => read(Buffer.from('\ufefftoken\r\n', 'utf16le'))],
   ['For binary data', () => read(Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0]))],

@@ -15,7 +15,7 @@ const label = z
   .string()
   .regex(
     /^[A-Za-z0-9][A-Za-z0-9 ._/-]{0,49}$/,
-    'is not a valid label. Use up to 50 letters, digits, spaces and . _ / -',
+    'is not a valid label. Use up to 50 characters: the letters a to z without accents, digits, spaces and . _ / -',
   );
 
 export const Git = z

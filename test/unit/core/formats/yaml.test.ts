@@ -40,6 +40,7 @@ test.each([
   ['```yaml\na: 1\n```\n', 1, 'Markdown code fence'],
   ['a: 1\rb: 2\r', 1, 'only a carriage return'],
   ['a: 1\nb:\u00a02\nc: 3\n', 2, 'non-breaking space'],
+  ['- a:\u00a0[1]\n  b: 2\n', 1, 'non-breaking space'],
 ])('names the real cause if %j can’t be parsed', (text, line, cause) => {
   expect(read(text)?.problem).toEqual({ line, cause: expect.stringContaining(cause) });
 });

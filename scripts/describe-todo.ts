@@ -39,7 +39,7 @@ const rows: Readonly<Record<WorkKind, readonly Row[]>> = {
   ],
   'key-missing': [
     [
-      'A workload needs a key that its Secret lacks, or a pod is waiting for a Secret.',
+      'A workload needs a key that its Secret lacks, a pod is waiting for a Secret, or [a Secret’s ExternalSecret is gone](runbooks/failing-secrets.md#an-externalsecret-is-gone).',
       'The workload gets it, or stops naming it and has no pod left that waits for it.',
     ],
   ],

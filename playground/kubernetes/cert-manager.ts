@@ -138,7 +138,7 @@ function putSecret(api: ObjectApi, namespace: string, name: string, certificate:
 }
 
 function fail(api: ObjectApi, certificate: KubeObject, now: Date): void {
-  const why = 'the issuer refused it';
+  const why = 'Vault failed to sign certificate: role "web" doesn\'t allow this name';
   request(api, certificate, { status: 'False', reason: 'Failed', message: why }, now);
   const message = `The certificate request has failed to complete and will be retried: ${why}`;
   const failure = { type: 'Issuing', status: 'False', reason: 'Failed', message };

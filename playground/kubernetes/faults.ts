@@ -17,9 +17,8 @@ export interface KubernetesFaults extends CommonFaults {
   /** Vault refuses the requests of External Secrets. */
   storeDenied: boolean;
   /**
-   * External Secrets leaves Vault's error out of its Events, which then only repeat the Ready condition's message. Up
-   * to External Secrets 2.9, Events contain the whole error. The 2.14 release notes say that Events are sanitized,
-   * but don't give the new text, so the mock's text is an assumption.
+   * As since External Secrets 2.14, an Event only repeats the Ready condition's message. This is the default. Without
+   * it, the mock reports failures like 0.20.4, whose Events contain the whole error.
    */
   sanitisedEvents: boolean;
   /** The admission policies exist but aren't enforced. */
@@ -74,7 +73,7 @@ export function newFaults(onDown: () => void): KubernetesFaults {
     frozenExternalSecrets: new Set(),
     externalSecretsDown: false,
     storeDenied: false,
-    sanitisedEvents: false,
+    sanitisedEvents: true,
     noAdmissionPolicy: false,
     stuckRollouts: new Set(),
     kubeletsSilentUntil: 0,

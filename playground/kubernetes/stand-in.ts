@@ -50,6 +50,8 @@ export interface KubernetesOptions extends StandInOptions {
   /** Reads the Git repositories that the deployers fetch. If absent, their objects aren't reconciled. */
   readonly trees?: ReadTree;
   readonly timing?: Partial<Timing>;
+  /** Starts without `faults.sanitisedEvents`, so that failures are reported like External Secrets 0.20.4. */
+  readonly oldEvents?: boolean;
   /** Handles requests that are proxied to pods through the API server. */
   readonly askPod?: AskPod;
   /** The file with the bot's manifests, whose roles determine its permissions. Default: manifests/chatelaine.yaml. */
@@ -116,6 +118,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
   const tokens = new Tokens(store, now);
   const watches = new Watches(store, timing.bookmarkMs);
   const faults: KubernetesFaults = newFaults(() => server.dropConnections());
+  faults.sanitisedEvents = options.oldEvents !== true;
   const api = new ObjectApi({
     store,
     now,

@@ -104,20 +104,27 @@ export function readValues(parts: Reconciler, { source, spec }: StartedReconcile
   } catch (error) {
     if (!(error instanceof ProviderError)) throw error;
     const message = 'could not get secret data from provider';
-    const event = parts.faults.sanitisedEvents ? message : error.message;
-    return { failure: { status: 'False', reason: 'SecretSyncedError', message, event } };
+    return { failure: { status: 'False', reason: 'SecretSyncedError', message, event: error.message } };
   }
 }
 
 /** Last step: writes the Secret, then the status, using the resource version that the first step read. */
 export function finishReconcile(parts: Reconciler, started: StartedReconcile, read: ReadResult): Requeue {
   const { source, spec, startedAt } = started;
-  const outcome = 'failure' in read ? read.failure : writeSecret(parts, source, spec, read.values);
+  const result = 'failure' in read ? read.failure : writeSecret(parts, source, spec, read.values);
+  const outcome = parts.faults.sanitisedEvents ? sanitise(result) : result;
   if (outcome.event !== undefined) parts.events.record(source, 'Warning', 'UpdateFailed', outcome.event);
   removeFormerTarget(parts.api, started, outcome);
   if (!saveStatus(parts, started, outcome)) return 'again';
   if (outcome.status === 'False') return outcome.final === true ? 'nothing' : 'backoff';
   return requeueAfter(nextRefreshMs(source, spec, startedAt));
+}
+
+/** Reports a failure like `markAsFailed` in externalsecret_controller.go since 2.14. */
+function sanitise(outcome: Outcome): Outcome {
+  if (outcome.event === undefined) return outcome;
+  const message = outcome.isQuoted ? `${outcome.message}: ${outcome.event.slice(0, 256)}` : outcome.message;
+  return { ...outcome, reason: outcome.newerReason ?? outcome.reason, message, event: message };
 }
 
 function removeFormerTarget(api: ObjectApi, { source }: StartedReconcile, { binding }: Outcome): void {

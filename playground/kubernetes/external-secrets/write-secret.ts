@@ -14,10 +14,19 @@ import type { ExternalSecretSpec } from './spec.ts';
 /** The result of a reconcile, as shown by its Ready condition. */
 export interface Outcome {
   readonly status: 'True' | 'False';
-  readonly reason: 'SecretSynced' | 'SecretSyncedError' | 'SecretDeleted' | 'SecretMissing';
+  readonly reason:
+    | 'SecretSynced'
+    | 'SecretSyncedError'
+    | 'SecretDeleted'
+    | 'SecretMissing'
+    | 'SecretOwnedByOther';
   readonly message: string;
   /** The message of the Warning Event, if the reconcile failed. */
   readonly event?: string;
+  /** Set if External Secrets 2.14 appends `event` to the message. */
+  readonly isQuoted?: true;
+  /** The reason that 2.14 gives, if it differs. */
+  readonly newerReason?: Outcome['reason'];
   /** If true, the failure isn't retried automatically. */
   readonly final?: boolean;
   /** The Secret that the ExternalSecret is bound to. */
@@ -55,7 +64,8 @@ export function writeSecret(
   const other = ownerOf(existing);
   if (other !== undefined && other !== source.metadata.name) {
     const event = `unable to mutate secret ${name}: secret is owned by another ExternalSecret: ${other}`;
-    return failed('target is owned by another ExternalSecret', event, true);
+    const taken = failed('target is owned by another ExternalSecret', event, true);
+    return { ...taken, isQuoted: true, newerReason: 'SecretOwnedByOther' };
   }
   return writeRendered(writer, source, () => renderSecret(source, spec, values, existing), existing);
 }
@@ -98,7 +108,7 @@ function writeRendered(
     }
     if (existing['immutable'] === true && !sameJson(existing.data, wanted['data'])) {
       const event = `unable to update secret ${name}: secret is immutable`;
-      return failed('could not update secret, target is immutable', event, true);
+      return { ...failed('could not update secret, target is immutable', event, true), isQuoted: true };
     }
     const written = api.patch(secretType, { namespace, name }, () => wanted, options);
     if (written !== existing) events.record(source, 'Normal', 'Updated', 'secret updated');

@@ -8,6 +8,8 @@ import { oneLine } from '../../core/sanitize.ts';
 import { type KubernetesApi, undefinedIfMissing } from '../clients/kubernetes/api.ts';
 import { unexpectedResponse } from '../clients/kubernetes/errors.ts';
 import { Conditions, listOf, omitNullish, readyCondition } from '../clients/kubernetes/fields.ts';
+import { fixedWords } from '../clients/kubernetes/fixed-words.ts';
+import { certManagerMessages } from './messages.ts';
 
 const Time = z.iso.datetime({ offset: true }).nullish();
 
@@ -51,7 +53,7 @@ export function readCertificate(object: unknown): Certificate | undefined {
       group: oneLine(issuerRef.group || certManagerGroup, 253),
     },
     dnsNames: spec.dnsNames.map((name) => oneLine(name, 253)),
-    ready: readyCondition(status?.conditions ?? []),
+    ready: readyCondition(status?.conditions ?? [], certManagerMessages),
     issuing: issuingOf(status?.conditions ?? []),
     revision: status?.revision ?? 0,
     ...timesOf(status),
@@ -61,8 +63,11 @@ export function readCertificate(object: unknown): Certificate | undefined {
 function issuingOf(conditions: Conditions): Certificate['issuing'] {
   const found = conditions.find(({ type }) => type === 'Issuing');
   if (found === undefined) return { now: false, reason: '', message: '' };
-  const { status, reason, message } = found;
-  return { now: status === 'True', reason: oneLine(reason, 80), message: oneLine(message) };
+  return { now: found.status === 'True', reason: oneLine(found.reason, 80), message: messageOf(found) };
+}
+
+function messageOf({ reason, message }: Conditions[number]): string {
+  return fixedWords(message, certManagerMessages, oneLine(reason, 80));
 }
 
 function timesOf(status: z.infer<typeof CertificateManifest>['status']) {
@@ -111,7 +116,7 @@ export function readIssuer(kind: 'Issuer' | 'ClusterIssuer', object: unknown): I
     kind,
     group: certManagerGroup,
     type: issuerTypes.find((type) => spec[type] !== undefined) ?? 'unknown',
-    ready: readyCondition(status?.conditions ?? []),
+    ready: readyCondition(status?.conditions ?? [], certManagerMessages),
   };
 }
 
@@ -144,7 +149,7 @@ export async function fetchLastRequest(
     // Use only the messages of conditions that report a problem. The message of a request that was approved and
     // issued explains nothing.
     const isBad = type === 'Ready' ? found?.status === 'False' : found?.status === 'True';
-    return found === undefined || !isBad ? [] : [oneLine(found.message)];
+    return found === undefined || !isBad ? [] : [messageOf(found)];
   });
   return { requestedAt: newest.metadata.creationTimestamp, why: messages[0] };
 }

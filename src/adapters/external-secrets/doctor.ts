@@ -162,7 +162,10 @@ function checkFailures(failures: readonly SyncFailure[]): readonly Finding[] {
 function suggestFix([first]: readonly SyncFailure[]): Text {
   if (first === undefined) return '';
   const name = formatObjectName(first);
-  if (first.lacksValue && !first.rejectsValue && first.group !== failureGroup('unrecognised'))
+  if (
+    first.lacksValue &&
+    ![failureGroup('template-failed'), failureGroup('unrecognised')].includes(first.group)
+  )
     return ['To see the affected key and the fix, run ', botCommand('secret status', { target: name })];
   return [
     `${first.fix === undefined ? '' : `${first.fix}. `}Then run `,

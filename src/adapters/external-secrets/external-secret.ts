@@ -23,6 +23,7 @@ import { parseManifest } from '../clients/kubernetes/parse-manifest.ts';
 import { isAsApplied, Ownership } from '../flux/ownership.ts';
 import { type Renaming, readRewrite } from './effects/rewrite.ts';
 import { generatedValuesOf } from './generated-values.ts';
+import { externalSecretMessages } from './ready-messages.ts';
 import { externalSecretFields, findUnknownFields } from './spec-fields.ts';
 import { creationOf, lastEditOf } from './sync/history.ts';
 import { readTemplateTexts, type TemplateTexts } from './template/keys.ts';
@@ -498,7 +499,7 @@ function argoCdFields(
 function statusFields(status: Manifest['status']) {
   const { refreshTime, syncedResourceVersion } = status ?? {};
   return {
-    ready: readyCondition(status?.conditions ?? []),
+    ready: readyCondition(status?.conditions ?? [], externalSecretMessages),
     ...(refreshTime == null ? {} : { refreshTime }),
     syncedResourceVersion,
   };

@@ -2,6 +2,7 @@
 
 import type { ObjectName } from '../../core/names/names.ts';
 import type { ReadyCondition } from '../../core/ports/secret-sync.ts';
+import { oneLine } from '../../core/sanitize.ts';
 import { Conditions, readyCondition } from '../clients/kubernetes/fields.ts';
 
 /**
@@ -14,18 +15,23 @@ export function safeReadyCondition(
   { namespace, name }: ObjectName,
   conditions: Conditions = [],
 ): ReadyCondition {
-  const ready = readyCondition(conditions);
+  const ready = readyCondition(conditions, []);
   if (ready.status !== 'False') return { ...ready, message: '' };
+  const text = rawMessageOf(conditions);
   // The patterns are written for Kustomizations and sources, and would misread Helm's error messages.
   const known =
-    resource === 'helmrelease' ? undefined : knownFailures.find(([pattern]) => pattern.test(ready.message));
-  const cause = known?.[1].replace('$1', known[0].exec(ready.message)?.[1] ?? '');
-  const object = failedObject.exec(ready.message)?.[1];
+    resource === 'helmrelease' ? undefined : knownFailures.find(([pattern]) => pattern.test(text));
+  const cause = known?.[1].replace('$1', known[0].exec(text)?.[1] ?? '');
+  const object = failedObject.exec(text)?.[1];
   const message =
     cause === undefined
       ? `for details, run \`kubectl describe ${resource} -n ${namespace} ${name}\``
       : `${object === undefined ? '' : `${object}: `}${cause}`;
   return { ...ready, message };
+}
+
+function rawMessageOf(conditions: Conditions): string {
+  return oneLine(conditions.find(({ type }) => type === 'Ready')?.message ?? '');
 }
 
 /**

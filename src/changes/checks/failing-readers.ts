@@ -1,16 +1,17 @@
 /** Warns that an ExternalSecret already fails for a reason that the new value won't fix. */
 
-import type { Call } from '../../core/async/call.ts';
 import { fallBackTo } from '../../core/async/interruption.ts';
 import { formatObjectName } from '../../core/names/names.ts';
-import type { SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
+import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { listKeys } from '../../core/text.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import { includesKey } from '../../keys/selection/missing.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { isUnfinished } from '../delivery/state.ts';
+import { findFailure } from '../delivery/sync-failure.ts';
 import { readKeysIfAny } from '../lost/find.ts';
 import type { PlannedChange, VaultChange } from './change.ts';
+import { isUndo } from './delivery-checks.ts';
 
 /** Makes no request unless an ExternalSecret is failing. */
 export async function noteFailingReaders(
@@ -18,7 +19,7 @@ export async function noteFailingReaders(
   context: PlanContext,
 ): Promise<void> {
   const { addNote, permissions, actor } = context;
-  if (addNote === undefined || suppliesMissingValue(source)) return;
+  if (addNote === undefined || isUndo(source) || suppliesMissingValue(source)) return;
   const synced = new Set(delivery.readers.filter(isUnfinished).map(formatObjectName));
   for (const reader of recipients.readers) {
     const name = formatObjectName(reader);
@@ -38,9 +39,7 @@ export async function noteFailingReaders(
 
 /** Several missing values are supplied one after the other, so each counts as a repair. */
 function suppliesMissingValue(source: VaultChange): boolean {
-  return (
-    source.type === 'kv' && (source.isRestore || source.keys.some((key) => !source.existing.includes(key)))
-  );
+  return source.type === 'kv' && source.keys.some((key) => !source.existing.includes(key));
 }
 
 /** Returns undefined if the next sync may work. */
@@ -49,26 +48,13 @@ async function findLastingCause(
   source: VaultChange,
   context: PlanContext,
 ): Promise<string | undefined> {
-  const failure = await failureOf(reader, context);
-  // Vault has just answered, and a store that still fails is reported as an outage.
-  if (failure === undefined || failure.bySeal) return undefined;
-  if (failure.rejectsValue)
-    return source.type === 'kv' ? describeMissingEntry(reader, context) : failure.description;
-  return (await describeMissingEntry(reader, context)) ?? failure.description;
-}
-
-/** A bulk rotation plans thousands of changes in one call, and `failures` lists the Events of a whole cluster. */
-const known = new WeakMap<Call, Map<SyncedSecret | undefined, SyncFailure>>();
-
-async function failureOf(
-  reader: SyncedSecret,
-  { secretSync, call }: PlanContext,
-): Promise<SyncFailure | undefined> {
-  const cached = known.get(call)?.get(reader);
-  if (cached !== undefined) return cached;
-  const failures = await secretSync.failures(call);
-  known.set(call, new Map(failures.map((each) => [secretSync.externalSecret(each), each])));
-  return failures.find((each) => formatObjectName(each) === formatObjectName(reader));
+  const failure = await findFailure(reader, context.secretSync, context.call);
+  // Vault has just answered, and a store that isn't Ready is reported as an outage.
+  if (failure?.hasReadyStore !== true) return undefined;
+  const missing = await describeMissingEntry(reader, context);
+  const mayRepair = failure.mayRejectValue && source.type === 'kv' && source.action === 'set';
+  const reported = `${failure.bySeal ? 'last reported error: ' : ''}${failure.description}`;
+  return missing ?? (mayRepair ? undefined : reported);
 }
 
 async function describeMissingEntry(reader: SyncedSecret, context: PlanContext): Promise<string | undefined> {

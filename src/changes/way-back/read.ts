@@ -13,13 +13,13 @@ interface Access {
   readonly call: Call;
 }
 
-/** `rejectsValue` is set if its template or a decoding has failed. Vault errors propagate. */
+/** If the store isn't Ready, only a lost value points to a write. Vault errors propagate. */
 export async function readWayBackOfSync(
   access: Access,
   reader: SyncedSecret,
-  { rejectsValue, now }: { readonly rejectsValue: boolean; readonly now: number },
+  { hasReadyStore, now }: { readonly hasReadyStore: boolean; readonly now: number },
 ): Promise<WayBack | undefined> {
-  if (!rejectsValue && !(await hasLostValue(access, reader))) return undefined;
+  if (!hasReadyStore && !(await hasLostValue(access, reader))) return undefined;
   const paths = pathsOf(reader).map(async (path) => ({
     path,
     metadata: await access.vault.metadata(path, access.call),

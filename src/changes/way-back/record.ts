@@ -7,7 +7,6 @@ import type { Call } from '../../core/async/call.ts';
 import { fallBackTo } from '../../core/async/interruption.ts';
 import type { VaultPath } from '../../core/names/names.ts';
 import type { MetadataChange } from '../../core/ports/vault.ts';
-import type { Reason } from '../../core/reasons/reason.ts';
 import type { WatchContext } from '../../engine/operation.ts';
 import { failedOutsideWritePatch } from '../../keys/metadata/changes.ts';
 import {
@@ -30,6 +29,7 @@ import {
 } from '../../keys/state/way-back.ts';
 import { isValueSuspect } from '../delivery/blame.ts';
 import { type DeliveryState, isFailingConsumer } from '../delivery/state.ts';
+import { findFailure } from '../delivery/sync-failure.ts';
 import { lackedKeys } from '../references/stuck.ts';
 import { updateOrWarn } from '../write/record-version.ts';
 import { findLastWithKeys, readWayBackOfSync } from './read.ts';
@@ -70,7 +70,8 @@ async function findForSync(context: Context, call: Call): Promise<WayBack | unde
   for (const failed of state.readers.filter((each) => ['failed', 'late'].includes(each.state))) {
     const reader = secretSync.externalSecret(failed);
     if (reader === undefined || !isFailingSecret(reader)) continue;
-    const how = { rejectsValue: isRejection(failed.reason), now: clock.now() };
+    const failure = await findFailure(reader, secretSync, call);
+    const how = { hasReadyStore: failure?.hasReadyStore === true, now: clock.now() };
     const found = await readWayBackOfSync({ vault, call }, reader, how);
     if (found === undefined) continue;
     // A write of the bot may have taken a version for healthy that never reached a pod.
@@ -82,10 +83,6 @@ async function findForSync(context: Context, call: Call): Promise<WayBack | unde
     return found;
   }
   return undefined;
-}
-
-function isRejection(reason: Reason | undefined): boolean {
-  return reason?.code === 'sync-failed' && ['template-failed', 'decoding-failed'].includes(reason.cause);
 }
 
 async function findForApp(context: Context, delivered: Delivered, call: Call): Promise<WayBack | undefined> {

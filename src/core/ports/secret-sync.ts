@@ -399,7 +399,7 @@ export interface ReadyCondition {
 export interface SyncFailure extends ObjectName {
   /** The same for all ExternalSecrets that fail for the same reason. */
   readonly group: string;
-  /** Whether Vault or the connection to it is the cause, so that a sealed Vault would explain the failure. */
+  /** Whether Vault or the connection to it may be the cause, so that a sealed Vault would explain the failure. */
   readonly bySeal: boolean;
   /** The reason, in the bot's own words. Never contains a secret value. */
   readonly description: string;
@@ -411,8 +411,10 @@ export interface SyncFailure extends ObjectName {
   readonly noSecret: boolean;
   /** Set if a missing path or key could cause this failure. Only Vault's key names show whether one does. */
   readonly lacksValue?: true;
-  /** Set if a template or a decoding failed, which another value may fix. */
-  readonly rejectsValue?: true;
+  /** Set if it fails although its store exists and hasn't failed its validation. Unless Vault is down, the failure then counts as lasting. */
+  readonly hasReadyStore?: true;
+  /** Set if its status and spec allow that a template or a decoding failed, which another value may fix. */
+  readonly mayRejectValue?: true;
 }
 
 export interface StoreName {

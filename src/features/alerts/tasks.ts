@@ -60,7 +60,7 @@ function mountOptions(
     },
     wayBack: async (failure, call) => {
       const secret = secretSync.externalSecret(failure);
-      const how = { rejectsValue: failure.rejectsValue === true, now: clock.now() };
+      const how = { hasReadyStore: failure.hasReadyStore === true, now: clock.now() };
       return secret && readWayBackOfSync({ vault, call }, secret, how);
     },
     isFromGit: (name) => comesFromGit(ports, secretSync.externalSecret(name)),

@@ -3,6 +3,8 @@
 import { attempt, fallBackTo } from '../../core/async/interruption.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card, Field, Text } from '../../core/cards/card.ts';
+import { shell } from '../../core/cards/shell-command.ts';
+import { namespaceFlags } from '../../core/names/cluster-prefix.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { Certificate } from '../../core/ports/certificates.ts';
 import { describeDuration } from '../../core/time.ts';
@@ -70,12 +72,21 @@ function timeFields({ notBefore, notAfter, renewalTime, lastFailure }: Certifica
 async function problemLines(
   { certificates, call }: RequestContext,
   certificate: Certificate,
-): Promise<readonly string[]> {
+): Promise<readonly Text[]> {
   const { ready, issuing } = certificate;
   const request = await certificates.lastRequest(certificate, call).catch(fallBackTo(undefined, call));
   return [
     ...(ready.message === '' ? [] : [`cert-manager reports “${ready.message}”`]),
     ...(issuing.message === '' ? [] : [`Issuance status: “${issuing.message}”`]),
     ...(request?.why === undefined ? [] : [`Its CertificateRequest reports “${request.why}”`]),
+    describeCommand(certificate),
+  ];
+}
+
+/** The bot only repeats the fixed words of cert-manager's messages. */
+function describeCommand({ namespace, name }: Certificate): Text {
+  return [
+    'For the full text, run ',
+    shell`kubectl describe certificate ${namespaceFlags(namespace)} ${name}`,
   ];
 }

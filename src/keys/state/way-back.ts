@@ -29,7 +29,7 @@ export interface PathVersions {
 }
 
 /**
- * For an ExternalSecret that fails because of what Vault has. External Secrets only moves `refreshTime` when a sync
+ * For an ExternalSecret that may fail because of a value in Vault. External Secrets only moves `refreshTime` when a sync
  * succeeds. Undefined unless someone else has written to exactly one of the paths since then.
  */
 export function wayBackOfSync(

@@ -116,7 +116,7 @@ export async function findWork(
       const missingKeys = loss
         ? undefined
         : failure.lacksValue && missingKeysAmong(secret, factsByPath, unread);
-      const wayBack = (loss ?? failure.rejectsValue) && wayBackOfFailure(secret, factsByPath, now);
+      const wayBack = (loss ?? failure.hasReadyStore) && wayBackOfFailure(secret, factsByPath, now);
       return itemsAbout({ readers: [secret], failure, missingKeys, loss, wayBack });
     }),
     ...withoutStore.flatMap((each) =>

@@ -148,7 +148,7 @@ describe('Kubernetes', () => {
     expect(world.kubernetes.object('Deployment', 'media', 'frozen')?.metadata.generation).toBe(generation);
   });
 
-  test('shows the error and its likely cause if External Secrets can’t read a path', async () => {
+  test('says what to check if External Secrets can’t read a path', async () => {
     world.kubernetes.faults.storeDenied = true;
     await expectCard(
       world,
@@ -156,7 +156,7 @@ describe('Kubernetes', () => {
       'warning',
       'media/late still has the old api-key',
       'Version 2 is in Vault.',
-      'media/late: permission denied. Ask a Vault admin to give the External Secrets role read access to kv/data/media/late.',
+      'check that kv/data/media/late exists and that External Secrets has permission to read it',
       '/secret sync media/late',
     );
   });

@@ -41,6 +41,8 @@ interface Setup {
   readonly options?: Partial<KubernetesOptions>;
   /** Don't wait for the caches. */
   readonly impatient?: boolean;
+  /** The Events of External Secrets have the whole error, as before 2.14. */
+  readonly oldEvents?: boolean;
 }
 
 export const vaultStore = {
@@ -73,6 +75,7 @@ export async function startCluster({
   standIn,
   options,
   impatient,
+  oldEvents,
 }: Setup = {}): Promise<TestCluster> {
   const received: Received[] = [];
   const vault = new SyncedVault();
@@ -82,6 +85,7 @@ export async function startCluster({
     seed: { objects: [vaultStore, ...objects] as Manifest[] },
     timing: { reconcileMs: 20, spreadMs: 0, backoffMs: 100, rolloutMs: 50, progressDeadlineMs: 150 },
     record: (each) => received.push(each),
+    oldEvents,
     ...standIn,
   });
   onTestFinished(() => server.close());

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { ReadyCondition } from '../../../core/ports/secret-sync.ts';
 import { rememberLast } from '../../../core/remember-last.ts';
 import { oneLine } from '../../../core/sanitize.ts';
+import { fixedWords } from './fixed-words.ts';
 
 /** Conditions of a custom resource's status, as External Secrets writes them. */
 export const Conditions = listOf(
@@ -64,18 +65,20 @@ export function intern(text: string): string {
 
 const cleanReason = rememberLast((text) => intern(oneLine(text, 80)));
 
-const cleanMessage = rememberLast((text) => intern(oneLine(text)));
-
 const noCondition: ReadyCondition = { status: 'Unknown', reason: '', message: '' };
 
-/** The Ready condition, or Unknown without a reason if there is none yet. */
-export function readyCondition(conditions: Conditions): ReadyCondition {
+/**
+ * The Ready condition, or Unknown without a reason if there is none yet. Of its message, only `phrases` are kept. If it
+ * has none of them, the reason stands in for it.
+ */
+export function readyCondition(conditions: Conditions, phrases: readonly string[]): ReadyCondition {
   const ready = conditions.find((each) => each.type === 'Ready');
   if (ready === undefined) return noCondition;
+  const reason = cleanReason(ready.reason);
   return {
     status: ready.status,
-    reason: cleanReason(ready.reason),
-    message: cleanMessage(ready.message),
+    reason,
+    message: intern(fixedWords(ready.message, phrases, reason)),
     ...(ready.lastTransitionTime == null ? {} : { since: ready.lastTransitionTime }),
   };
 }

@@ -12,6 +12,7 @@ import type { ResourceRef } from '../../clients/kubernetes/resources.ts';
 import { isAsApplied, Ownership } from '../../flux/ownership.ts';
 import type { StoreRef } from '../external-secret.ts';
 import type { VaultLayout } from '../key-paths.ts';
+import { storeMessages } from '../ready-messages.ts';
 import { findUnknownFields, storeFields } from '../spec-fields.ts';
 import { readStoreLogin } from './auth.ts';
 import { readStoreConditions } from './conditions.ts';
@@ -80,7 +81,7 @@ export function readStore(kind: StoreRef['kind'], object: unknown): StoreSummary
     kind,
     name: metadata.name,
     namespace: metadata.namespace,
-    ready: readyCondition(status?.conditions ?? []),
+    ready: readyCondition(status?.conditions ?? [], storeMessages),
     ...(kind === 'ClusterSecretStore' && readStoreConditions(object)),
     kubernetes,
     ...(vault && { vault, login: readStoreLogin(object), unknownFields: unknownStoreFields(object) }),

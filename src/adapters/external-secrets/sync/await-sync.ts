@@ -8,10 +8,12 @@ import { annotatedAt } from '../../clients/kubernetes/annotate.ts';
 import { ChangeWaiter, ignoreUnreachable } from '../../clients/kubernetes/changes.ts';
 import { parseSecret, type SecretSummary } from '../external-secret.ts';
 import { unverifiableFor } from '../pins.ts';
+import { readFailed } from '../ready-messages.ts';
 import type { SyncContext } from './context.ts';
 import { newestWarning, reportsCreation } from './events.ts';
-import { explainSync } from './explain-failure.ts';
+import { refineCause } from './explain-failure.ts';
 import { evaluateStatus, type FailedSync, newerFailure, type Observation, timedOutSync } from './outcome.ts';
+import { findVaultOutage } from './vault-outage.ts';
 
 export async function awaitSync(context: SyncContext, ticket: SyncTicket, call: Call): Promise<SyncOutcome> {
   const waiter = new ChangeWaiter(context.changes, 'ExternalSecret', ticket.name, context.clock);
@@ -31,6 +33,8 @@ class SyncWatch {
   #firstObservation: Observation | undefined;
   #failure: FailedSync | undefined;
   #failingSince = 0;
+  /** External Secrets backs off, so it may retry long after the outage. The wait then lasts until its deadline. */
+  #hasSeenOutage = false;
 
   constructor(context: SyncContext, ticket: SyncTicket, call: Call) {
     this.#context = context;
@@ -113,22 +117,32 @@ class SyncWatch {
       this.#failure = undefined;
       return undefined;
     }
-    const now = this.#context.clock.monotonic();
     const observation = { secret, ...newestWarning(await this.#events()) };
     this.#firstObservation =
       this.#firstObservation?.readable === true
         ? this.#firstObservation
         : { ...observation, secret: this.#firstObservation?.secret ?? secret };
     const failed = newerFailure(observation, this.#firstObservation, markedAt);
-    if (failed === undefined) return undefined;
-    if (this.#failure === undefined) this.#failingSince = now;
-    this.#failure = failed;
-    return this.#isFinal(observation, now) ? failed : undefined;
+    return failed && (await this.#reportIfFinal(failed, secret));
   }
 
-  #isFinal({ secret, warning }: Observation, now: number): boolean {
-    const isTransient = explainSync(secret, warning)?.isTransient ?? false;
-    return !isTransient && now - this.#failingSince >= this.#context.failureGraceMs;
+  async #reportIfFinal(failed: FailedSync, secret: SecretSummary): Promise<FailedSync | undefined> {
+    const now = this.#context.clock.monotonic();
+    if (this.#failure === undefined) this.#failingSince = now;
+    const isReadFailure = secret.ready.message === readFailed;
+    this.#failure = isReadFailure ? await this.#examineRead(failed, secret) : failed;
+    if (isReadFailure && this.#hasSeenOutage) return undefined;
+    return now - this.#failingSince >= this.#context.failureGraceMs ? this.#failure : undefined;
+  }
+
+  /** The status of a failed read doesn't say whether Vault or the store is the cause, so the bot checks both. */
+  async #examineRead(failed: FailedSync, secret: SecretSummary): Promise<FailedSync> {
+    const outage = await findVaultOutage(this.#context, this.#call);
+    this.#hasSeenOutage ||= outage === 'vault-unreachable';
+    const { reason } = failed;
+    if (reason.code !== 'sync-failed') return failed;
+    const cause = refineCause(reason.cause, this.#context.index.storeOf(secret), outage);
+    return { ...failed, reason: { ...reason, cause } };
   }
 
   async #read(): Promise<unknown> {

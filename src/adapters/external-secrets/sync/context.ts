@@ -15,7 +15,7 @@ export interface SyncContext {
   readonly admission: AdmissionCheck<'ExternalSecret' | StoreName['kind']>;
   readonly clock: Clock;
   readonly replication?: Replication | undefined;
-  /** How long External Secrets may retry before a failure that isn't transient is reported. */
+  /** How long External Secrets may retry before a failure is reported, unless Vault has had an outage. */
   readonly failureGraceMs: number;
   /** How often the API server is polled while the watch is silent. */
   readonly fallbackPollMs: number;

@@ -2,6 +2,8 @@
 
 import type { SyncFailureCause } from '../../../core/reasons/sync-failures.ts';
 import type { SecretSummary } from '../external-secret.ts';
+import { updateFailed } from '../ready-messages.ts';
+import type { StoreSummary } from '../stores/stores.ts';
 import type { Warning } from './events.ts';
 
 /** A recognised failure. */
@@ -11,13 +13,42 @@ export interface Explanation {
   readonly causedByVault?: true;
   /** Set if the path or key may be missing in Vault. */
   readonly lacksValue?: true;
-  /** Set if the failure is temporary, so that External Secrets' own retries resolve it. */
-  readonly isTransient?: true;
 }
 
-/** Prefers the newest warning, because the status only has a generic message. */
-export function explainSync({ ready }: SecretSummary, warning: Warning | undefined): Explanation | undefined {
-  return explainFailure(warning?.message ?? ready.message) ?? explainFailure(ready.message);
+/**
+ * Prefers the newest warning, because the status only has a generic message. Since External Secrets 2.14, a warning
+ * only repeats the status. So the explanation may improve a message, but must not decide what the bot does.
+ */
+export function explainSync(secret: SecretSummary, warning: Warning | undefined): Explanation | undefined {
+  // For any failed update but a template's, the warning goes on with the API server's error.
+  if (warning?.message === updateFailed && secret.templateTexts !== undefined)
+    return { cause: 'template-failed', lacksValue: true };
+  return explainFailure(warning?.message ?? '') ?? explainFailure(secret.ready.message);
+}
+
+/** Replaces the generic cause with one that the bot has seen itself, in the store's status or at Vault. */
+export function refineCause(
+  cause: SyncFailureCause,
+  store: StoreSummary | undefined,
+  outage?: SyncFailureCause,
+): SyncFailureCause {
+  if (cause !== 'read-failed') return cause;
+  if (store === undefined) return 'store-missing';
+  return outage ?? (store.ready.status === 'False' ? 'store-not-ready' : cause);
+}
+
+/** Like `explainSync`, but also considers the store. */
+export function explainWithStore(
+  secret: SecretSummary,
+  warning: Warning | undefined,
+  store: StoreSummary | undefined,
+): Partial<Explanation> {
+  const found = explainSync(secret, warning);
+  // Without its Event, a template that lacks a key only has a generic status.
+  if (found === undefined) return secret.templateTexts ? { lacksValue: true } : {};
+  const cause = refineCause(found.cause, store);
+  if (cause === found.cause) return found;
+  return cause === 'store-missing' ? { cause } : { cause, causedByVault: true };
 }
 
 /*
@@ -89,7 +120,6 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
     pattern: /connection refused|no such host|i\/o timeout|deadline exceeded|connection reset|EOF\b/i,
     cause: 'vault-unreachable',
     causedByVault: true,
-    isTransient: true,
   },
   {
     pattern: /quota exceeded|Code: 429/i,
@@ -99,16 +129,14 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
     pattern: /Code: 5\d\d/,
     cause: 'vault-error',
     causedByVault: true,
-    isTransient: true,
   },
   {
     pattern: /object has been modified|Operation cannot be fulfilled/i,
     cause: 'write-conflict',
-    isTransient: true,
   },
   {
-    // This generic status is all that remains if the Event has expired, or if External Secrets left out Vault's
-    // error. The two flags make the bot check for a sealed Vault and for missing keys itself.
+    // This generic status is all that remains if the Event has expired, and all that 2.14 or later reports.
+    // The two flags make the bot check for a sealed Vault and for missing keys itself.
     pattern: /could not get secret data from provider/i,
     cause: 'read-failed',
     causedByVault: true,

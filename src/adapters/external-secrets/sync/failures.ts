@@ -4,15 +4,17 @@ import type { Call } from '../../../core/async/call.ts';
 import { storedCommand } from '../../../core/cards/message.ts';
 import { shell } from '../../../core/cards/shell-command.ts';
 import type { SyncFailure } from '../../../core/ports/secret-sync.ts';
-import { loginAdvice, type StoreLogin, storeAdvice, storeGroupOf } from '../../../core/ports/sync-health.ts';
+import { loginAdvice, storeAdvice, storeGroupOf } from '../../../core/ports/sync-health.ts';
 import { clauseOf } from '../../../core/reasons/phrase.ts';
 import { describeReason } from '../../../core/reasons/reason.ts';
-import { explainSyncFailure, type SyncFailureCause } from '../../../core/reasons/sync-failures.ts';
+import { explainSyncFailure } from '../../../core/reasons/sync-failures.ts';
 import type { SecretSummary } from '../external-secret.ts';
+import { readFailed, updateFailed } from '../ready-messages.ts';
 import { storeCauseIn } from '../stores/cause.ts';
+import type { StoreSummary } from '../stores/stores.ts';
 import type { SyncContext } from './context.ts';
 import { fetchWarnings, type Warning } from './events.ts';
-import { explainSync, firstRemoteKey } from './explain-failure.ts';
+import { type Explanation, explainWithStore, firstRemoteKey } from './explain-failure.ts';
 import { failureGroup } from './failure-groups.ts';
 import { noNewValueReason } from './rules.ts';
 
@@ -27,8 +29,26 @@ export async function listFailures(
   const failing = index.failing();
   const hasFailedStatus = failing.some(({ ready }) => ready.status === 'False');
   const warnings = hasFailedStatus ? await fetchWarnings(api, call) : new Map<string, Warning>();
-  return failing.map((secret) =>
-    withStoreAdvice(secret, warnings.get(secret.uid), index.storeOf(secret)?.login),
+  return failing.map((secret) => {
+    const store = index.storeOf(secret);
+    const hasReadyStore =
+      secret.ready.status === 'False' && store !== undefined && store.ready.status !== 'False';
+    return {
+      ...withStoreAdvice(secret, warnings.get(secret.uid), store),
+      ...(hasReadyStore && { hasReadyStore }),
+      ...(mayRejectValue(secret) && { mayRejectValue: true }),
+    };
+  });
+}
+
+/** A read only depends on the value if it decodes it, or parses it to find a nested key. */
+function mayRejectValue({ ready, references }: SecretSummary): boolean {
+  if (ready.message !== readFailed) return ready.message === updateFailed;
+  return references.some(
+    (each) =>
+      each.how === 'find' ||
+      each.decoding !== undefined ||
+      (each.property !== undefined && (each.how === 'extract' || each.property.includes('.'))),
   );
 }
 
@@ -36,11 +56,13 @@ export async function listFailures(
 function withStoreAdvice(
   secret: SecretSummary,
   warning: Warning | undefined,
-  login: StoreLogin | undefined,
+  store: StoreSummary | undefined,
 ): SyncFailure {
-  const failure = failureOf(secret, warning);
+  const explanation = explainWithStore(secret, warning, store);
+  const failure = failureOf(secret, explanation);
+  const login = store?.login;
   if (login === undefined || failure.noSecret) return failure;
-  const { cause } = explainSync(secret, warning) ?? {};
+  const { cause } = explanation;
   // Vault gives the same answer for an expired token and for a path that its policy doesn't cover.
   if (cause === 'permission-denied' && login.method === 'token') {
     const fix = `${loginAdvice(login)}. If the token is valid, give it read access to the path`;
@@ -52,7 +74,7 @@ function withStoreAdvice(
     : failure;
 }
 
-function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFailure {
+function failureOf(secret: SecretSummary, explanation: Partial<Explanation>): SyncFailure {
   const { name, ready } = secret;
   const base = { ...name, since: ready.since };
   const missing = noNewValueReason(secret);
@@ -70,14 +92,13 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFai
       noSecret: true,
     };
   }
-  const { cause, causedByVault = false, ...flags } = explainSync(secret, warning) ?? {};
+  const { cause, causedByVault = false, ...flags } = explanation;
   const { phrase, fix } =
     cause === undefined ? unrecognised : explainSyncFailure(cause, firstRemoteKey(secret));
   // If a store can't reach Vault, all the failures that this causes form one group, whatever each message says.
   return {
     ...base,
     ...flags,
-    ...valueFlags(secret, cause),
     description: clauseOf(phrase),
     ...(fix !== undefined && { fix }),
     groupFix: cause && explainSyncFailure(cause, 'the path of each ExternalSecret').fix,
@@ -85,12 +106,6 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFai
     bySeal: causedByVault,
     noSecret: false,
   };
-}
-
-/** Without its Event, a template that lacks a key only has a generic status. */
-function valueFlags({ templateTexts }: SecretSummary, cause?: SyncFailureCause): Partial<SyncFailure> {
-  if (cause === undefined) return templateTexts ? { lacksValue: true } : {};
-  return cause === 'template-failed' || cause === 'decoding-failed' ? { rejectsValue: true } : {};
 }
 
 const unrecognised = {

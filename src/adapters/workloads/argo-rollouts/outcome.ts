@@ -3,7 +3,6 @@
 import type { Pod } from '../../../core/ports/pods.ts';
 import type { RolloutBaseline, RolloutOutcome } from '../../../core/ports/workloads.ts';
 import type { RolloutProgress } from '../../../core/reasons/rollouts.ts';
-import { oneLine } from '../../../core/sanitize.ts';
 import type { RolloutStatus } from '../workload.ts';
 import { type ArgoRollout, parseArgoRevision } from './rollout.ts';
 
@@ -75,7 +74,7 @@ function evaluateUpdate(seen: ArgoObservation): RolloutOutcome {
 }
 
 function failed(status: 'InvalidSpec' | 'Degraded', { message }: ArgoRollout): RolloutOutcome {
-  return { state: 'failed', reason: { code: 'argo-rollout-failed', status, message: oneLine(message, 200) } };
+  return { state: 'failed', reason: { code: 'argo-rollout-failed', status, message } };
 }
 
 function waiting({ rollout }: ArgoObservation, progress: RolloutProgress, ready = 0): RolloutOutcome {

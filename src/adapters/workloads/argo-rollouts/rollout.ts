@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { ResourceName } from '../../../core/names/names.ts';
 import { restartManagerPrefix } from '../../clients/kubernetes/api.ts';
 import { boundedText, listOf, StringMap } from '../../clients/kubernetes/fields.ts';
+import { fixedWords } from '../../clients/kubernetes/fixed-words.ts';
 import { parseManifest } from '../../clients/kubernetes/parse-manifest.ts';
 
 export interface ArgoRollout {
@@ -88,7 +89,7 @@ export function readArgoRollout(object: unknown): ArgoRollout {
     isRestartHandled: spec.restartAt === undefined || spec.restartAt === status.restartedAt,
     requested: requestOf(manifest),
     phase: status.phase,
-    message: status.message,
+    message: fixedWords(status.message, statusMessages, 'an error'),
     isAborted: status.abort,
     currentHash: status.currentPodHash,
     stableHash: status.stableRS,
@@ -132,3 +133,6 @@ export function parseArgoRevision(revision: string): {
   const parts = revision.split('/');
   return { hashes: parts.slice(0, -1), restartAt: Number(parts.at(-1)) };
 }
+
+/** The reasons that start a Rollout's message. The rest can quote its pod template, or the response to an analysis. */
+const statusMessages = ['InvalidSpec', 'RolloutAborted', 'ProgressDeadlineExceeded'];

@@ -88,7 +88,7 @@ export class FailureObserver {
       expected: [...expected, ...offered],
       missing,
       waysBack: await this.#findWaysBack(
-        own.filter((each) => each.rejectsValue ?? missing.get(formatObjectName(each)) === 'lost'),
+        own.filter((each) => mayNeedUndo(each, missing.get(formatObjectName(each)))),
         call,
       ),
       fromGit: own
@@ -157,4 +157,9 @@ export class FailureObserver {
     const isExpected = (each: SyncFailure): boolean => awaiting?.has(formatObjectName(each)) === true;
     return { failures: failures.filter((each) => !isExpected(each)), expected: failures.filter(isExpected) };
   }
+}
+
+/** No earlier version has a key that was never written, so the alert offers to provide that instead. */
+function mayNeedUndo({ hasReadyStore }: SyncFailure, missing: MissingValues = []): boolean {
+  return missing === 'lost' || (hasReadyStore === true && missing.length === 0);
 }

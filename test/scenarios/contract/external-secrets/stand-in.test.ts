@@ -11,6 +11,8 @@ beforeAll(async () => {
   const made = await startWorld({ timing: { reconcileMs: 10, spreadMs: 5, backoffMs: 50 } });
   const { kubernetes, vault } = made;
   world = made;
+  // The same cases run against External Secrets 0.20.4.
+  kubernetes.faults.sanitisedEvents = false;
   server = {
     api: openApi({ url: kubernetes.url, ca: '', token: kubernetes.adminToken }),
     vault: vaultCall(vault.url, vault.rootToken),

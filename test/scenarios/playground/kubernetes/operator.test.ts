@@ -11,12 +11,15 @@ import {
   clusterSecretStore,
   externalSecret,
   externalSecrets,
-  startWorld,
+  startWorld as startNewerWorld,
   until,
   type World,
 } from './support.ts';
 
 // How External Secrets 0.20.4 behaved, run against OpenBao and a kube-apiserver.
+
+const startWorld: typeof startNewerWorld = (objects, options) =>
+  startNewerWorld(objects, { oldEvents: true, ...options });
 
 let world: World;
 afterEach(() => world.kubernetes.close());
@@ -305,6 +308,16 @@ describe('failures: Ready=False, an Event, and neither field of the status advan
     await until(() => ready()['status'] === 'False');
     expect(lastEvent()?.['message']).toMatch(/Code: 403[\s\S]*permission denied/);
   });
+});
+
+test.each([
+  ['a missing path', remote({ key: 'none' }), /^could not get secret data from provider$/],
+  ['a template', { target: { template: { data: { X: '{{ .nope }}' } } } }, /^could not update secret$/],
+  ['a taken target', { target: { name: 'first' } }, /^target is owned by another ExternalSecret: /],
+])('by default, the Event for %s repeats the Ready message, as since 2.14', async (_what, spec, text) => {
+  world = await startNewerWorld([externalSecret('first'), externalSecret('jellyfin', spec)]);
+  expect(ready()['message']).toMatch(text);
+  expect(lastEvent()?.['message']).toBe(ready()['message']);
 });
 
 describe('cases in which Ready is misleading or never reached', () => {

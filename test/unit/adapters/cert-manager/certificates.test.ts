@@ -94,9 +94,12 @@ describe('certificates', () => {
     expect(await adapter.certificates.awaitRenewed(ticket, call())).toEqual({
       state: 'failed',
       reason: 'Failed',
-      message: expect.stringContaining('the issuer refused it'),
+      message:
+        'The certificate request has failed to complete and will be retried … Vault failed to sign certificate',
     });
-    expect((await adapter.certificates.lastRequest(web, call()))?.why).toBe('the issuer refused it');
+    expect((await adapter.certificates.lastRequest(web, call()))?.why).toBe(
+      'Vault failed to sign certificate',
+    );
   });
 
   test('report what is still pending on timeout', async () => {

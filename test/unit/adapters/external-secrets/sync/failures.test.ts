@@ -1,10 +1,11 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { call, manifest, startCluster, until } from '../../cluster.ts';
 
 const missing = { target: { creationPolicy: 'Merge', name: 'chart' } };
 
-test('lists ExternalSecrets that fail, with the reason, if they read the mount or their store is missing', async () => {
+test('lists ExternalSecrets that fail, with the reason in the Events of 0.20.4, if they read the mount or their store is missing', async () => {
   const { adapter } = await startCluster({
+    oldEvents: true,
     objects: [
       manifest('media/jellyfin'),
       manifest('media/gone'),
@@ -36,6 +37,33 @@ test('lists ExternalSecrets that fail, with the reason, if they read the mount o
     'the Secret that it adds to doesn’t exist (creationPolicy: Merge)',
     'the secret does not exist',
   ]);
+});
+
+describe.each([
+  ['0.20.4', true],
+  ['2.14', false],
+])('with the Events of %s', (_release, oldEvents) => {
+  const reads = (remoteRef: object) => ({
+    data: [
+      { secretKey: 'x', remoteRef: { key: 'kv/data/media/jellyfin', property: 'api-key', ...remoteRef } },
+    ],
+  });
+  const template = { target: { template: { data: { y: '{{ (.x | fromJson).token }}' } } } };
+  const noStore = { secretStoreRef: { kind: 'ClusterSecretStore', name: 'nope' } };
+
+  test.each([
+    ['a missing key', reads({ property: 'nope' }), [true, undefined]],
+    ['a nested key', reads({ property: 'api-key.token' }), [true, true]],
+    ['a decoding', reads({ decodingStrategy: 'Base64' }), [true, true]],
+    ['a template', { ...reads({}), ...template }, [true, true], 'its template failed'],
+    ['a missing store', noStore, [undefined, undefined], 'the secret store does not exist'],
+  ])('%s leads to the same decisions', async (_what, spec, flags, description = expect.any(String)) => {
+    const { adapter } = await startCluster({ oldEvents, objects: [manifest('media/app', spec)] });
+    await until(async () => (await adapter.secretSync.failures(call())).length > 0, 'the failure');
+    const [failure] = await adapter.secretSync.failures(call());
+    expect([failure.hasReadyStore, failure.mayRejectValue]).toEqual(flags);
+    expect(failure.description).toEqual(description);
+  });
 });
 
 test('groups failures that Vault causes, and says that a seal explains them', async () => {

@@ -68,7 +68,10 @@ describe('a sync', () => {
   });
 
   test('that fails is reported with its cause, after External Secrets has retried', async () => {
-    const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
+    const { adapter, standIn } = await startCluster({
+      oldEvents: true,
+      objects: [manifest('media/jellyfin')],
+    });
     standIn.faults.storeDenied = true;
     const outcome = await adapter.secretSync.awaitSync(await marked(adapter.secretSync), call());
     expect(outcome).toMatchObject({
@@ -81,7 +84,7 @@ describe('a sync', () => {
     ['a property that was renamed', { other: 'x' }, /required key is missing/, /correct its name/],
     ['a path that was deleted', undefined, /does not exist/, /correct its path/],
   ])('that fails for %s reports the cause', async (_words, values, message, likely) => {
-    const { adapter, vault } = await startCluster({ objects: [manifest('media/jellyfin')] });
+    const { adapter, vault } = await startCluster({ oldEvents: true, objects: [manifest('media/jellyfin')] });
     if (values === undefined) vault.delete('media/jellyfin');
     else vault.write('media/jellyfin', values);
     const outcome = await adapter.secretSync.awaitSync(await marked(adapter.secretSync), call());
@@ -104,16 +107,38 @@ describe('a sync', () => {
     expect(await outcome).toEqual({ state: 'live' });
   });
 
-  test('that fails because Vault is unreachable is awaited until the call ends', async () => {
-    const { adapter, vault } = await startCluster({
+  /** Vault's one node is `during` for two polls, and then `after`. Reads succeed from the fourth poll. */
+  async function syncDuringOutage(during: object, after: object) {
+    let polls = 0;
+    const replicas = async () => {
+      polls += 1;
+      standIn.faults.storeDenied = polls < 4;
+      return [{ name: 'vault-0', address: '', product: 'hashicorp', ...(polls < 3 ? during : after) }];
+    };
+    const { adapter, standIn } = await startCluster({
       objects: [manifest('media/jellyfin')],
-      options: { timing: { failureGraceMs: 0, fallbackPollMs: 10 } },
+      options: { replication: { replicas }, timing: { failureGraceMs: 0, fallbackPollMs: 10 } },
     });
-    vault.failures.push('dial tcp 10.0.0.1:8200: connect: connection refused', 'Code: 500. Errors:');
-    expect(await adapter.secretSync.awaitSync(await marked(adapter.secretSync), call())).toEqual({
-      state: 'live',
+    standIn.faults.storeDenied = true;
+    return adapter.secretSync.awaitSync(await marked(adapter.secretSync), call(20_000));
+  }
+
+  test.each([
+    ['is unreachable', { state: 'unreachable' }],
+    ['has no leader', { state: 'standby' }],
+    ['is about to unseal itself', { state: 'sealed', unsealKey: 'transit key' }],
+  ])('that fails while Vault %s is awaited, also once Vault is back', async (_what, node) => {
+    expect(await syncDuringOutage(node, { state: 'active' })).toEqual({ state: 'live' });
+  });
+
+  test.each([
+    ['sealed', 'vault-sealed'],
+    ['active', 'read-failed'],
+  ])('that fails while Vault is %s ends early', async (state, cause) => {
+    expect(await syncDuringOutage({ state }, { state })).toMatchObject({
+      state: 'failed',
+      reason: { cause },
     });
-    expect(vault.failures).toEqual([]);
   });
 
   test('that fails like the one before is recognised by its Events, because the status stays the same', async () => {
@@ -130,12 +155,12 @@ describe('a sync', () => {
     const ticket = await marked(adapter.secretSync);
     expect(await adapter.secretSync.awaitSync(ticket, call())).toMatchObject({
       state: 'failed',
-      reason: reasonSaying('permission denied'),
+      reason: { code: 'sync-failed' },
     });
   });
 
-  test('reports that Vault is sealed', async () => {
-    const { adapter, vault } = await startCluster({ objects: [manifest('media/jellyfin')] });
+  test('reports that Vault is sealed, if its Event says so', async () => {
+    const { adapter, vault } = await startCluster({ oldEvents: true, objects: [manifest('media/jellyfin')] });
     vault.isSealed = true;
     const outcome = await adapter.secretSync.awaitSync(await marked(adapter.secretSync), call());
     expect(outcome).toMatchObject({

@@ -47,3 +47,12 @@ test.each([
 ])('watching for Reloader: %s', (_what, spec, status, expected) => {
   expect(outcome(byReloader, spec, status, [fresh])).toBe(expected);
 });
+
+test('only the reason is kept of a message, because the rest can quote a value', () => {
+  const { argo } = readWorkload('Rollout', {
+    metadata: { name: 'web', namespace: 'media', uid: 'u', resourceVersion: '1', generation: 2 },
+    spec: {},
+    status: { phase: 'Degraded', message: 'RolloutAborted: Get "https://probe.example/?token=hunter2": EOF' },
+  });
+  expect(argo.message).toBe('RolloutAborted');
+});

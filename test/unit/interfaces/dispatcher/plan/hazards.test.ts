@@ -36,7 +36,7 @@ function open() {
     fail(reads: string[], more = {}) {
       harness.cluster.add(externalSecret(path, [`${path}#token`, ...reads], { ready }));
       harness.cluster.failed = [
-        { ...objectName(path), group: 'any', description: 'permission denied', ...more },
+        { ...objectName(path), group: 'any', description: 'permission denied', hasReadyStore: true, ...more },
       ];
     },
   };
@@ -47,8 +47,16 @@ type Arrange = (world: ReturnType<typeof open>) => void;
 describe.each<[string, Arrange]>([
   ['controller isn’t running', ({ stop }) => stop()],
   ['kv/media/retired, which is missing', ({ fail }) => fail(['media/retired#account'])],
-  ['has no value for “account”', ({ fail }) => fail([`${path}#account`], { rejectsValue: true })],
+  ['has no value for “account”', ({ fail }) => fail([`${path}#account`], { mayRejectValue: true })],
   ['failing to sync (permission denied)', ({ fail }) => fail([])],
+  [
+    '(its template failed)',
+    ({ fail }) => fail([], { description: 'its template failed', mayRejectValue: true }),
+  ],
+  [
+    '(last reported error: Vault is sealed)',
+    ({ fail }) => fail([], { description: 'Vault is sealed', bySeal: true }),
+  ],
 ])('a value that can’t arrive: %s', (cause, arrange) => {
   function broken() {
     const world = open();
@@ -103,8 +111,6 @@ test.each<[string, Arrange, string]>([
     ({ fail }) => fail([`${path}#session`]),
     `secret rotate ${path} session --location vault-only`,
   ],
-  ['a value that the template rejects', ({ fail }) => fail([], { rejectsValue: true }), rotate],
-  ['an error from an outage that is over', ({ fail }) => fail([], { bySeal: true }), rotate],
 ])('Slack doesn’t ask about %s', async (_what, arrange, line) => {
   const world = open();
   arrange(world);

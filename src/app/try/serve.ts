@@ -79,7 +79,8 @@ export async function serveTrial(trial: Trial, slack: SlackAdapter): Promise<voi
       }),
     );
     if (slack.health().connections === 0) questions.show(slackUnreachable);
-    if (slack.hasSeenOtherConnections() && !(await questions.confirm(sharedAppQuestion))) trial.stop();
+    if ((await slack.hasSeenOtherConnections()) && !(await questions.confirm(sharedAppQuestion)))
+      trial.stop();
     const person = await pair(trial, pairing);
     const messages = openMessages(trial, slack.surface, person);
     paired.resolve(messages);

@@ -57,7 +57,7 @@ export interface SlackAdapter {
   close(): Promise<void>;
   health(): SlackHealth;
   /** Whether Slack has counted more connections than this process has. They may be dead ones. */
-  hasSeenOtherConnections(): boolean;
+  hasSeenOtherConnections(): Promise<boolean>;
   /** Updates `isAppShared`, so call it every few minutes. Changes nothing if Slack doesn't answer. */
   checkConnections(countPods: () => Promise<number>): Promise<void>;
   /** Returns the actor if the user is currently a full member. Throws not-permitted, slack-unreachable. */
@@ -181,7 +181,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
       if (!ended) await work.waitUntilIdle(stopTimeoutMs);
       await waitAtMost(clock, flushTimeoutMs, surface.drained());
     },
-    hasSeenOtherConnections: () => receiver.hasSeenOtherConnections?.() === true,
+    hasSeenOtherConnections: async () => (await receiver.hasSeenOtherConnections?.()) === true,
     checkConnections: async (countPods) =>
       receiver.checkConnections?.(countPods, () => unacknowledged.waitUntilIdle(acknowledgeTimeoutMs)),
     health: () => ({

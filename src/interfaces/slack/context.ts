@@ -26,7 +26,7 @@ export interface SlackContext {
   readonly members: MemberCheck;
   readonly seenRequests: SeenRequests;
   readonly notify: NotifyPerson;
-  readonly cards: Pick<OperationSurface, 'show' | 'remove'>;
+  readonly cards: Pick<OperationSurface, 'show' | 'update' | 'remove'>;
   /**
    * Calls Slack's Web API with a short timeout, because Slack waits only three seconds for the bot's answer to a
    * request.

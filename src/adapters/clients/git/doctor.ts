@@ -203,7 +203,8 @@ async function inspectProtection(
 const stolenTokenRisk = 'anyone who steals the token could change what the cluster runs';
 
 const protectionAdvice: Record<Dialect['host'], string> = {
-  github: 'Add a ruleset for the branch with “Restrict updates”, and put only people on its bypass list.',
+  github:
+    'Add a ruleset for the branch with “Restrict updates”, and put only people on its bypass list. Auto-merge then likely stops working, because it ignores that list.',
   gitea:
     'Protect the branch in the repository settings, and put only people on its push and merge allowlists.',
 };

@@ -32,7 +32,7 @@ export interface SlackReceiver {
   /** Slack may send a request to the connection that counts, so that only closes after `drain`. */
   checkConnections?(countPods: () => Promise<number>, drain: () => Promise<unknown>): Promise<void>;
   isAppShared?(): boolean;
-  hasSeenOtherConnections?(): boolean;
+  hasSeenOtherConnections?(): Promise<boolean>;
   /** Throws slack-refused if Slack refuses the token; while Slack is down, it keeps trying. */
   start(): Promise<void>;
   stop(): Promise<void>;
@@ -95,10 +95,21 @@ function receiveOverSockets(options: ReceiveOptions, appToken: string): SlackRec
         await extra.close();
       }
       streak = latest > expected + 1 ? streak + 1 : 0;
-      if (streak === 2) log.warn({ count: latest }, 'another installation may be using this Slack app');
+      // Slack keeps counting a socket whose end it never saw, and sends commands to it (slackapi/python-slack-sdk#1940).
+      if (streak === 2)
+        log.warn(
+          { count: latest },
+          'another installation may be using this Slack app, or Slack is still counting dead connections',
+        );
     },
     isAppShared: () => streak >= 2,
-    hasSeenOtherConnections: () => latest >= connectionNames.length,
+    // `hello` counts the connections at that moment, so only the last one's count includes all of our own.
+    async hasSeenOtherConnections() {
+      if (!connections.some((each) => each.isUp())) return false;
+      const allUp = Promise.allSettled(connections.map(({ firstUp }) => firstUp));
+      await waitAtMost(clock, firstConnectionTimeoutMs, allUp);
+      return latest >= connectionNames.length;
+    },
     async start() {
       await app.init();
       connections = connectionNames.map((name) =>

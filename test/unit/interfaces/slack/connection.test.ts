@@ -1,6 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { app, channels, people } from '../../../../playground/slack/seed.ts';
+import { systemClock } from '../../../../src/core/clock.ts';
 import { silentLog } from '../../../../src/core/log.ts';
 import { connectSlack } from '../../../../src/interfaces/slack/connect.ts';
 import { createBoltLogger } from '../../../../src/interfaces/slack/receive/bolt-logger.ts';
@@ -325,6 +326,41 @@ test('the connection that counts stays open until its requests are acknowledged'
     async () => whileDraining.push(slack.connections),
   );
   expect(whileDraining).toEqual([5]);
+});
+
+test.each([0, 1])('a bot that has just started knows whether %i other sockets are open', async (others) => {
+  const { slack, bot } = await startBot();
+  await bot.close();
+  await waitFor(() => slack.connections === 0, 'the connections to close', 8_000);
+  if (others > 0) {
+    const response = await fetch(new URL('apps.connections.open', slack.apiUrl), {
+      method: 'POST',
+      headers: { authorization: `Bearer ${app.appToken}` },
+    });
+    const socket = new WebSocket((await response.json()).url);
+    onTestFinished(() => socket.close());
+    await waitFor(() => slack.connections === 1, 'the other socket', 8_000);
+  }
+  // The second connection only opens after `start` has returned.
+  const started = Promise.withResolvers<void>();
+  let requests = 0;
+  const receiver = createSlackReceiver({
+    mode: { mode: 'socket', appToken: app.appToken },
+    apiUrl: slack.apiUrl,
+    clock: systemClock,
+    log: silentLog,
+    logger: createBoltLogger(silentLog),
+    random: Math.random,
+    async fetch(...request) {
+      requests += 1;
+      if (requests > 1) await started.promise;
+      return fetch(...request);
+    },
+  });
+  onTestFinished(() => receiver.stop());
+  await receiver.start();
+  started.resolve();
+  expect(await receiver.hasSeenOtherConnections()).toBe(others > 0);
 });
 
 async function startBeside(slackApiUrl: string) {

@@ -25,6 +25,7 @@ export const Rule = z.object({
       required_status_checks: z.array(z.object({ context: z.string() })).nullish(),
       required_approving_review_count: z.int().nullish(),
       require_code_owner_review: z.boolean().nullish(),
+      required_reviewers: z.array(z.object({ minimum_approvals: z.int().nullish() })).nullish(),
     })
     .nullish(),
 });
@@ -117,14 +118,16 @@ async function readAccess(
   );
   const forPushes = limiting.filter((_, at) => bypasses[at] !== 'always' && bypasses[at] !== 'exempt');
   const forMerges = limiting.filter((_, at) => (bypasses[at] ?? 'never') === 'never');
-  const needsApproval = forMerges.some(
-    ({ parameters }) =>
-      (parameters?.required_approving_review_count ?? 0) > 0 ||
-      parameters?.require_code_owner_review === true,
-  );
-  const whenAllowed = needsApproval ? 'once-approved' : 'yes';
+  const whenAllowed = forMerges.some(requiresApproval) ? 'once-approved' : 'yes';
   return {
     botMayPush: forPushes.length === 0,
     botMayMerge: forMerges.some(({ type }) => type === 'update') ? 'no' : whenAllowed,
   };
+}
+
+/** Code owners and required reviewers may cover only some files. A team with no minimum is only asked for a review. */
+function requiresApproval({ parameters }: Rule): boolean {
+  const { required_approving_review_count: count, required_reviewers: teams } = parameters ?? {};
+  const minimums = [count, ...(teams ?? []).map((each) => each.minimum_approvals)];
+  return parameters?.require_code_owner_review === true || minimums.some((each) => (each ?? 0) > 0);
 }

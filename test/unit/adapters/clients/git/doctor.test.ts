@@ -233,10 +233,16 @@ describe('the Git host inspector', () => {
     ruleset_id: 1,
     parameters: { required_approving_review_count: count },
   });
+  const team = (minimum: number): Rule => ({
+    ...reviews(0),
+    parameters: { required_approving_review_count: 0, required_reviewers: [{ minimum_approvals: minimum }] },
+  });
   test.each([
     ['no rules', [], undefined, [canPush]],
     ['a required pull request', [reviews(0)], undefined, [canMerge]],
     ['a required approval', [reviews(1)], undefined, [`${canMerge} once they are approved`]],
+    ['a required reviewer', [team(1)], undefined, [`${canMerge} once they are approved`]],
+    ['a reviewer who is only asked', [team(0)], undefined, [canMerge]],
     ['a ruleset that it can bypass', [restrictUpdates], 'always', [canPush]],
     ['a ruleset that it can bypass in pull requests', [restrictUpdates], 'pull_requests_only', [canMerge]],
   ] as const)('notes what the token can do with %s', async (_what, rules, bypass, wanted) => {

@@ -19,6 +19,8 @@ const fixedTexts = {
     'This write makes Vault drop what may be the last copy of an old encryption key. If backups need it, raise `max_versions` for the path first.',
   'restarts-anyway':
     '--no-restart only stops Chatelaine’s own restarts. Reloader or Flux will still restart the apps that they watch, as soon as the Secret changes.',
+  'secret-orphaned':
+    'An app has lost an ExternalSecret, so it may keep the old value until that is restored.',
   'other-key-unapplied':
     'Another key has a new value that its server doesn’t have yet. A restart would lock the app out, so the app will keep all its old values until you finish that change.',
 };

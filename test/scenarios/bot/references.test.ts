@@ -72,6 +72,17 @@ test('a workload’s new key gets an alert, and then its first value', async () 
   expect(alertsAbout('Deployment media/shop can’t start')).toEqual([]);
 });
 
+test('a running app whose ExternalSecret is pruned gets an alert, until that is restored', async () => {
+  await deploy('pruned', 'TOKEN');
+  // The record of last readers shows that the bot has seen the ExternalSecret.
+  const remembered = () => JSON.stringify(world.kubernetes.objects('Lease')).includes('media/pruned');
+  await expect.poll(remembered, soon).toBe(true);
+  world.kubernetes.remove('ExternalSecret', 'media', 'pruned');
+  await alertAbout('Deployment media/pruned has lost the ExternalSecret');
+  putSecret('pruned');
+  await alertAbout('Deployment media/pruned is no longer missing an ExternalSecret');
+});
+
 test('a key that was removed from Vault isn’t offered a new value', async () => {
   await deploy('vaulted', 'JWT_SECRET');
   world.vault.write('media/vaulted', { hash: 'old-hash' }, 'ada');

@@ -121,7 +121,7 @@ test.each(shapes)(
       kubernetes.remove('ExternalSecret', 'media', 'jellyfin');
     }
     await untilPasses(async () =>
-      expect((await ask(world, '/secret list media')).text).not.toContain('media/jellyfin'),
+      expect((await ask(world, '/secret list media')).text).not.toMatch(/media\/jellyfin {2}/),
     );
     const { state, text } = await ask(world, '/secret status media/jellyfin-secret');
     expect(state).toBe('failure');

@@ -14,7 +14,7 @@ import {
   type ConsumerProgress,
   type DeliveryState,
   hasFailure,
-  isHeldForOtherKey,
+  isHeldForRepair,
   isUnfinished,
   isUpToDate,
 } from '../state.ts';
@@ -27,7 +27,7 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
   const { restarted, reconciled } = partitionByAction(state.consumers);
   const notReady = restarted.some(isUnready);
   const isLeftOutdated = (each: ConsumerProgress): boolean =>
-    each.by === 'nobody' && each.outdated === true && !isHeldForOtherKey(each);
+    each.by === 'nobody' && each.outdated === true && !isHeldForRepair(each);
   const skippedUser = state.databaseUsers.find(({ state: progress }) => progress === 'skipped');
   return [
     ...(notReady
@@ -187,7 +187,7 @@ function canFinishBySync(delivery: DeliveryState): boolean {
     databaseUsers.some(({ state }) => state === 'late' || state === 'failed') ||
     readers.some((each) => !isUpToDate(each) && (each.state !== 'skipped' || each.isHeldBack === true)) ||
     others.some(({ kind }) => kind === clusterKind) ||
-    consumers.some((each) => (each.by !== 'nobody' && each.state !== 'ready') || isHeldForOtherKey(each))
+    consumers.some((each) => (each.by !== 'nobody' && each.state !== 'ready') || isHeldForRepair(each))
   );
 }
 

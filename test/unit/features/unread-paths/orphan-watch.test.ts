@@ -1,9 +1,11 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { planContextOf } from '../../../../src/changes/delivery/plan/context.ts';
 import { orphanedSecrets } from '../../../../src/changes/orphans/record.ts';
 import { OrphanWatch } from '../../../../src/features/unread-paths/orphan-watch.ts';
+import { planScheduledItem } from '../../../../src/workflows/rotation/batch/unattended.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
-import { canary, clock, openHarness } from '../../../support/harness.ts';
+import { canary, clock, nightContext, openHarness } from '../../../support/harness.ts';
 import { container, pod } from '../../../support/pods.ts';
 import { recordsIn } from '../../../support/records.ts';
 import { call } from '../first-values/new-app.ts';
@@ -84,6 +86,24 @@ test.each(['rotate home/lights-web TOKEN', 'sync home/lights-web --restart'])(
     expect(cluster.restarted).toEqual([]);
   },
 );
+
+test('the result doesn’t advise a restart either', async () => {
+  const { read } = await openPruned();
+  const text = await read('secret rotate home/lights-web TOKEN');
+  expect(text).not.toContain('Restart the workload');
+});
+
+test.each([
+  ['hub/bus', 'shared/bus'],
+  ['home/lights-web', 'home/lights-web'],
+])('the schedule skips %s', async (target, path) => {
+  const world = await openPruned();
+  const context = planContextOf(nightContext(world), nightContext(world).settings);
+  const item = { target, path, properties: ['TOKEN'], state: 'waiting' };
+  await expect(planScheduledItem(context, item, { mode: 'needed' })).rejects.toThrow(
+    'has lost an ExternalSecret',
+  );
+});
 
 test('a Secret isn’t synced if Reloader would then restart the app', async () => {
   const { ask, cluster } = await openPruned({ app: { restartedBy: { who: 'reloader' } } });

@@ -274,7 +274,7 @@ describe('a journal with very many ExternalSecrets', () => {
       namespace: rotateState().readers[0]?.namespace ?? ('media' as never),
       name: `reader-of-a-shared-path-${index}` as ResourceName,
       state: 'waiting' as const,
-      why: 'what External Secrets says about it, '.repeat(6),
+      reason: { code: 'request-failed', error: 'what External Secrets says about it, '.repeat(6) },
     }));
     let largest = 0;
     let calls = 0;

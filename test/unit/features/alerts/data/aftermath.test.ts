@@ -58,9 +58,9 @@ async function open(location = 'vault-only') {
     await save(state);
   }
   async function save(next): Promise<void> {
-    state = next;
     const store = records.of(dataRecord);
-    await store.save(await store.get(call), state, call);
+    await store.save(await store.get(call), next, call);
+    state = (await store.get(call)).record;
   }
   poll('active');
   await check();

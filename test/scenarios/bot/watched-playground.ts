@@ -61,8 +61,11 @@ export async function inWatchedPlayground(
     await scene.close();
   });
   const world = { ...scene, configuration: parse(readFileSync(scene.config, 'utf8')) } as unknown as World;
-  for (const _ of ['leader', 'follower'])
+  for (const _ of ['leader', 'follower']) {
     bots.push(await startReplicaOf(world, { clock: systemClock, configuration: { web: undefined } }));
+    // Real pods don't poll at the same moment.
+    await passSeconds(1.3);
+  }
   const posted = (): readonly Entry[] =>
     slack.conversation(people.admin, channels.platform).filter(({ fromApp }) => fromApp);
   await until('the bots are ready', () => bots.every((bot) => bot.problems().length === 0));

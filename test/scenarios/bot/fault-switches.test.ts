@@ -49,7 +49,7 @@ const outages: readonly Outage[] = [
   {
     id: 'kubernetes-store',
     title: /3 ExternalSecrets can’t be synced/,
-    advice: /read access to the path of each ExternalSecret/,
+    advice: /the path of each ExternalSecret.*permission to read it/,
     withinSeconds: 80,
     heading: /need your attention|isn’t syncing/,
     unaffected: ['/vault status'],

@@ -16,8 +16,9 @@ export async function startRotation(
   const state = await kind.plan(context, { ...request, finishesLeak: true });
   const locks = rotationLocks(context.vault, request.secret.name, kind.locks(state));
   return startUnlessRepeated(context, {
+    is: 'rotation',
     target: request.secret.name,
-    rotatedAt: () => (request.isUndo === true ? undefined : kind.rotatedAt?.(context, state)),
+    changedAt: () => (request.isUndo === true ? undefined : kind.rotatedAt?.(context, state)),
     start: (check) => start({ ...context, ...check }, kind.operation, state, locks),
   });
 }

@@ -34,8 +34,9 @@ export async function renewCertificate(
   const state = await planRenewal(context, certificate, reason);
   const lock = { key: `certificate/${name}`, what: `renewing certificate ${name}` };
   return startUnlessRepeated(context, {
+    is: 'rotation',
     target: name,
-    rotatedAt: async () =>
+    changedAt: async () =>
       Date.parse((await context.certificates.lastRequest(certificate, context.call))?.requestedAt ?? ''),
     start: (check) => start({ ...context, ...check }, renew, state, [lock]),
   });

@@ -66,8 +66,9 @@ export async function startStaged(
   );
   const locks = stageLocks(context.vault, first.target, work);
   return startUnlessRepeated(context, {
+    is: 'rotation',
     target: first.name,
-    rotatedAt: () => kindNamed(work.kind)?.rotatedAt?.(context, stateOfWork(work)),
+    changedAt: () => kindNamed(work.kind)?.rotatedAt?.(context, stateOfWork(work)),
     start: (check) => start({ ...context, ...check, outline: { parts } }, staged, state, locks),
   });
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { FakeWorker } from '../../../support/fake-worker.ts';
-import { admin, clock, type Harness, openHarness, shownText } from '../../../support/harness.ts';
+import { admin, canary, clock, type Harness, openHarness, shownText } from '../../../support/harness.ts';
 import { addUsersInTurn } from '../../../support/users-in-turn.ts';
 
 function open(pauseSeconds = 0): Harness {
@@ -79,4 +79,17 @@ test.each([
   const card = await run();
   expect(version() - before, shownText(card)).toBe(versions);
   expect(card.state).not.toBe('failure');
+});
+
+test('an undo that was saved late doesn’t undo its retyped copy', async () => {
+  const harness = open();
+  const custom = { 'chatelaine-locations': 'api-key=vault-only', 'chatelaine-proven': 'v7' };
+  harness.vault.put('media/jellyfin', { 'api-key': canary }, custom);
+  const line = 'secret undo media/jellyfin --confirm';
+  await harness.ask('secret rotate media/jellyfin api-key');
+  const run = arrive(harness, line);
+  expect((await harness.ask(line)).state).toBe('success');
+  const before = changesOf(harness);
+  expect((await run()).title).toBe('Nothing more was undone in media/jellyfin');
+  expect(changesOf(harness)).toEqual(before);
 });

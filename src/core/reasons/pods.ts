@@ -140,9 +140,9 @@ export const podReasons = {
     { newest: z.int() },
     ({ newest }) => `this version is no longer the newest, so a later pod’s failure may be due to v${newest}`,
   ),
-  /** The controller created no new pod, for example because of a quota. */
+  /** The controller created no new pod, for example because of a quota. Stored reasons may have an `excuse`, which has no effect. */
   'pods-not-created': withParameters(
-    { ...failure, refusal: CreationRefusal.optional() },
+    { ...failure, refusal: CreationRefusal.optional(), excuse: Excuse.optional() },
     (reason) => `${describeNotCreated(reason)}, and ${describeServing(reason.serving)}`,
   ),
   /** The API server refuses the new pods, but that isn't known to have broken anything. */

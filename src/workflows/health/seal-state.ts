@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { Replica } from '../../core/ports/vault.ts';
 import { vaultFaultCauses } from '../../core/ports/vault-health.ts';
 import { storedAs } from '../../engine/records/stored-names.ts';
+import { withUpgrades } from '../../engine/records/upgrade.ts';
 import { incidentFields, shortText, timestamp } from './incident.ts';
 
 const tlsMismatch = {
@@ -132,7 +133,11 @@ export type ReplicaState = ObservedReplica['state'];
 
 export const initialSealState: SealState = { last: 0, replicas: [], incidents: [] };
 
-export const sealRecord = { name: 'incident-seals', schema: SealState, empty: initialSealState };
+export const sealRecord = {
+  name: 'incident-seals',
+  schema: withUpgrades('incident-seals', SealState),
+  empty: initialSealState,
+};
 
 /** Whether the node is unsealed, and not known to be cut off from the leader. */
 export function isWorking({ state, isCutOff }: Pick<Replica, 'state' | 'isCutOff'>): boolean {

@@ -6,6 +6,7 @@ import { uniqueBy } from '../../core/unique-by.ts';
 import type { ReadRecord } from '../../engine/records/records.ts';
 import type { RejectedRecord } from '../../engine/records/rejected.ts';
 import { safeParseStored } from '../../engine/records/unknown-fields.ts';
+import { withUpgrades } from '../../engine/records/upgrade.ts';
 import { addEntry, incidentFields, isoTime, newIncident, shortText, timestamp } from '../health/incident.ts';
 
 /** A restore loses the newest writes first, so a few of those stand for all paths. */
@@ -87,7 +88,12 @@ function salvage(rejected: RejectedRecord): DataState {
   return { ...state, ...lastLoss, last: incidents.length, incidents };
 }
 
-export const dataRecord = { name: 'incident-data', schema: DataState, empty, salvage };
+export const dataRecord = {
+  name: 'incident-data',
+  schema: withUpgrades('incident-data', DataState),
+  empty,
+  salvage,
+};
 
 export function stateOfRecord(stored: ReadRecord<DataState>): DataState {
   return stored.rejected ? salvage(stored.rejected) : stored.record;

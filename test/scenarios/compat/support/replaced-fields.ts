@@ -1,21 +1,16 @@
 /* The stored fields that the current schemas no longer have, and those that are now written under another name. */
 import { breakingChanges, type JsonSchema } from './json-schema.ts';
 
-/** An `upgrade.ts` converts these, and its unit test shows that their meaning is kept. */
-const converted =
-  /(?:^\.(?:faultIncidents|thawedInClusters)|\.(?:readers|consumers|databaseUsers|others|unsupported|rotations)\[\]\.why)$/;
-
 /** These had no effect in 0.10.0. */
-const unused = /(?:\.isProbed|^\.recording|\.reason\.entry|\.reason\.excuse)$/;
+const unused = /(?:\.isProbed|^\.recording|\.reason\.entry)$/;
 
 export function lostFields(before: JsonSchema, after: JsonSchema): readonly string[] {
-  return breakingChanges(before, after, (path) => converted.test(path) || unused.test(path));
+  return breakingChanges(before, after, (path) => unused.test(path));
 }
 
 export function withoutUnusedFields(sample: unknown): object {
   return JSON.parse(JSON.stringify(sample), function (key, value) {
-    const isOfReason =
-      'code' in this && (key === 'entry' || (key === 'excuse' && this.code === 'pods-not-created'));
+    const isOfReason = 'code' in this && key === 'entry';
     return isOfReason || key === 'isProbed' || key === 'recording' ? undefined : value;
   });
 }

@@ -3,6 +3,7 @@
 import { addRateLimitedEntry, updateIncident } from '../../../workflows/health/incident.ts';
 import {
   FailedResync,
+  isUnstable,
   Resync,
   resyncStorageLimits,
   SealState,
@@ -22,7 +23,7 @@ export function applyResync(state: SealState, number: number, resync: Resync): S
     return addRateLimitedEntry(next, {
       at: resync.endedAt,
       title: describeResyncResult(resync),
-      state: isFullyResynced(resync) ? 'success' : 'warning',
+      state: isFullyResynced(resync) && !isUnstable(incident) ? 'success' : 'warning',
       mention: false,
     });
   });
@@ -45,7 +46,8 @@ export function applyRecoveries(
       live: before.live + before.failed.length - failed.length,
       endedAt: at,
     };
-    const entry = { at, title: describeResyncResult(resync), state: 'success', mention: false } as const;
+    const colour = isUnstable(incident) ? 'warning' : 'success';
+    const entry = { at, title: describeResyncResult(resync), state: colour, mention: false } as const;
     return isFullyResynced(resync)
       ? addRateLimitedEntry({ ...incident, resync }, entry)
       : { ...incident, resync };

@@ -114,13 +114,14 @@ async function answered(line: string, words: string): Promise<string> {
 }
 
 test('/vault unseal shows the command and the progress of each sealed node', async () => {
+  // A third outage would leave this file's one incident without an all-clear.
+  world.vault.unseal('vault-1');
   world.vault.seal('vault-2');
   const [, , third] = world.vault.replicas;
   const text = await answered('/vault unseal vault-2', 'vault-2 needs to be unsealed');
   expect(text).toContain('0 of 3 unseal keys entered');
   expect(text).toContain(`bao operator unseal -address=${third?.url ?? ''}`);
   await answered('/vault unseal vault-9', 'There is no Vault node named “vault-9”');
-  world.vault.unseal('vault-1');
   world.vault.unseal('vault-2');
   await answered('/vault unseal', 'Vault is unsealed');
 });

@@ -12,7 +12,6 @@ import { journals } from '../../../../src/engine/journal/entry.ts';
 import { type RecordKind, RecordStore } from '../../../../src/engine/records/records.ts';
 import { fromStored, storedNamesOf } from '../../../../src/engine/records/stored-names.ts';
 import { parseStored } from '../../../../src/engine/records/unknown-fields.ts';
-import { upgradeRecord } from '../../../../src/engine/records/upgrade.ts';
 import { referenceRecord } from '../../../../src/features/alerts/reference/incidents.ts';
 import { newInstallations } from '../../../../src/features/first-values/guards/rebuilt-vault.ts';
 import { lastReaders } from '../../../../src/features/unread-paths/last-readers.ts';
@@ -171,7 +170,7 @@ function formatOf<T>(kind: RecordKind<T>): RecordFormat {
   return {
     schema: toJsonSchema(kind.schema),
     decode: (lease, keys) => storeWith(keys).decode(kind, toLease(lease)),
-    upgrade: (raw) => fromStored(kind.schema, upgradeRecord(kind.name, raw)),
+    upgrade: (raw) => fromStored(kind.schema, raw),
     encode(lease, record, keys) {
       const { annotations } = storeWith(keys).encode(kind, toLease(lease), record as T);
       return { ...lease, metadata: { ...lease.metadata, annotations } };

@@ -90,18 +90,23 @@ export function readingsIn(search: NameSearch, form: NameForm): readonly NameRea
  * A secret's name means its namesakes in all clusters. If the word only fits some of them, as the name of a workload may,
  * each of those is a reading too.
  */
-function withClusterChoices({ candidates, matches }: NameSearch, form: NameForm): readonly Match[] {
-  const fullNames = new Set(matches.map(({ of }) => formatObjectName(of.secret)));
-  const hasOtherNamesake = (name: string): boolean =>
-    candidates.some(
-      ({ secret }) => formatPlainName(secret) === name && !fullNames.has(formatObjectName(secret)),
-    );
-  return matches.flatMap((match) => {
+function withClusterChoices(search: NameSearch, form: NameForm): readonly Match[] {
+  return search.matches.flatMap((match) => {
     const each = meaningOf(match, form);
-    return each.kind === 'secret' && hasOtherNamesake(each.name)
+    return each.kind === 'secret' && hasOtherNamesake(search, match)
       ? [each, { ...each, name: formatObjectName(match.of.secret) }]
       : each;
   });
+}
+
+/** Whether the secret's name also means an ExternalSecret in another cluster, which isn't among the matches. */
+export function hasOtherNamesake({ candidates, matches }: NameSearch, match: SecretMatch): boolean {
+  const name = formatPlainName(match.of.secret);
+  return candidates.some(
+    ({ secret }) =>
+      formatPlainName(secret) === name &&
+      !matches.some(({ of }) => formatObjectName(of.secret) === formatObjectName(secret)),
+  );
 }
 
 /** The widest first. */

@@ -54,11 +54,17 @@ export function narrowByKeys<Match extends SecretMatch>(
   return left.length > 0 ? left : matches;
 }
 
-/** Whether each key is the same value in all the secrets, so that it makes no difference which one is chosen. */
+/**
+ * Whether each key is the same value in all the secrets, so that it makes no difference which one is chosen. If the
+ * name is that of a path, the value must be in that path.
+ */
 export function shareValues(matches: readonly SecretMatch[], keys: readonly KeyName[]): boolean {
   const isOneValue = (name: KeyName): boolean => {
-    const sources = matches.map(({ of }) => sourcesOf(of, name).map(({ path, key }) => `${path} ${key}`));
-    return sources.every((each) => each.length > 0) && new Set(sources.flat()).size === 1;
+    const sources = matches.flatMap(({ of }) => sourcesOf(of, name));
+    return (
+      new Set(sources.map(({ path, key }) => `${path} ${key}`)).size === 1 &&
+      matches.every(({ of, path }) => sourcesOf(of, name).some((each) => each.path === (path ?? each.path)))
+    );
   };
   return keys.length > 0 && new Set(matches.map(({ of }) => of.view)).size === 1 && keys.every(isOneValue);
 }

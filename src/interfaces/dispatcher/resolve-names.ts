@@ -9,7 +9,7 @@ import { formatPlainName, locate, locateName, noFocus, qualifiedName } from '../
 import { type Actor, tidyName } from '../../core/names/names.ts';
 import { quote } from '../../core/sanitize.ts';
 import type { View } from '../../engine/operation.ts';
-import { readingsIn, searchName } from '../../engine/permissions/name-readings.ts';
+import { hasOtherNamesake, readingsIn, searchName } from '../../engine/permissions/name-readings.ts';
 import { everySpelling, secretFirst } from '../../engine/permissions/secret-names.ts';
 import { loadedMountViews } from '../../engine/views.ts';
 import type { RawArguments } from './arguments/raw.ts';
@@ -93,15 +93,18 @@ function fullNamesFor(
   if (!helpsToChoose(search.matches, keys))
     return isAmbiguous ? [] : readingsIn(search, form).map(({ name }) => name);
   const matches = narrowByKeys(search.matches, keys);
-  if (shareValues(matches, keys)) {
-    const allowed = matches.filter(({ of: { view, secret } }) =>
+  const narrowed = { ...search, matches };
+  // A secret's name would extend the change to its namesakes, which may read another value.
+  const equals = shareValues(matches, keys)
+    ? matches.filter((each) => !hasOtherNamesake(narrowed, each))
+    : [];
+  const chosen =
+    equals.find(({ of: { view, secret } }) =>
       view.permissions.allows(actor, command.permission, { namespace: secret.namespace }),
-    );
-    return [...allowed, ...matches]
-      .slice(0, 1)
-      .map(({ of }) => qualifiedName({ ...search, name: formatPlainName(of.secret) }));
-  }
-  return readingsIn({ ...search, matches }, form).map(({ name }) => name);
+    ) ?? equals[0];
+  return chosen === undefined
+    ? readingsIn(narrowed, form).map(({ name }) => name)
+    : [qualifiedName({ ...search, name: formatPlainName(chosen.of.secret) })];
 }
 
 /** A command that takes namespaces has understood such a word, whatever else it lacked. */

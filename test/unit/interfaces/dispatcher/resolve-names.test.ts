@@ -342,6 +342,16 @@ describe('a name that several secrets have', () => {
     );
   });
 
+  test('doesn’t go on to another path that has the key', async () => {
+    const harness = openHarness();
+    harness.vault.put('cache', { 'ca-cert': canary });
+    harness.vault.put('queue', { password: canary }, { 'chatelaine-locations': 'password=vault-only' });
+    for (const app of ['shop/billing', 'media/orders'])
+      harness.cluster.add(externalSecret(app, ['cache#ca-cert', 'queue#password']));
+    const shown = shownText(await harness.ask('secret rotate kv/cache password --dry-run'));
+    expect(shown).toContain('2 secrets have that name');
+  });
+
   test('offers only those with the key, if they have different values', async () => {
     const harness = withSharedCache();
     harness.vault.put('queue', { password: canary });

@@ -85,7 +85,7 @@ export const otherHolderReasons = {
       variable: text,
       through: z.enum(['env', 'envFrom']),
       by: text.optional(),
-      /** The arguments with which a person confirms it. Absent in the records of 0.4.0. */
+      /** The arguments with which a person confirms it. A stored reason may lack them. */
       confirm: z.object({ target: text, path: text, workload: text }).optional(),
     },
     ({ secret, container, variable, through, by, confirm }) => ({

@@ -4,7 +4,7 @@ import type { SyncDoubt } from '../../../core/reasons/external-secrets.ts';
 import type { SyncFailureCause } from '../../../core/reasons/sync-failures.ts';
 
 /**
- * Released versions stored incidents under these texts. They are never shown, and must not change. Otherwise an upgrade
+ * Incidents are stored under these texts. They are never shown, and must not change. Otherwise an upgrade
  * would close the open incident and post a duplicate.
  */
 const storedKeys: Partial<Record<FailureCause, string>> = {

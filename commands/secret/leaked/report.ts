@@ -7,7 +7,7 @@ import { stepsOfWork } from '../../../src/interfaces/dispatcher/plan/steps.ts';
 import { batchType } from '../../../src/workflows/rotation/batch/batch.ts';
 import type { BatchRequest } from '../../../src/workflows/rotation/batch/plan.ts';
 import { planTypedBatch } from '../../../src/workflows/rotation/batch/start.ts';
-import type { BatchState } from '../../../src/workflows/rotation/batch/state.ts';
+import { type BatchState, hasManualWork } from '../../../src/workflows/rotation/batch/state.ts';
 import { withEveryReading } from '../../../src/workflows/rotation/leaks/keys.ts';
 import {
   forgetClosedLeaks,
@@ -41,7 +41,7 @@ export async function reportLeak(
       isFrozen,
       frozen: new Set(frozen.map(({ name }) => name)),
     });
-    const isRefused = confirm && (state.left.length > 0 || state.others !== undefined);
+    const isRefused = confirm && hasManualWork(state);
     return { card: isRefused ? { ...card, state: 'warning' } : card, planned, plan: steps };
   }
   const record = async (): ReturnType<typeof recordLeak> => {

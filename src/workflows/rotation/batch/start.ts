@@ -7,7 +7,7 @@ import { type StartContext, start } from '../../../engine/start.ts';
 import { batchType } from './batch.ts';
 import { batchWarnings, previewCard } from './cards.ts';
 import { type BatchRequest, planBatch } from './plan.ts';
-import type { BatchPlan } from './state.ts';
+import { type BatchPlan, hasManualWork } from './state.ts';
 
 interface TypedBatch {
   readonly plan: BatchPlan;
@@ -33,7 +33,7 @@ export async function previewOrStartBatch(
   if (!confirm || state.rotations.length === 0) {
     const card = previewCard(plan, before);
     // If the user confirmed but nothing can be rotated, show a warning instead of a preview.
-    const isRefused = confirm && (state.left.length > 0 || state.others !== undefined);
+    const isRefused = confirm && hasManualWork(state);
     return {
       card: isRefused ? { ...card, state: 'warning' } : card,
       planned: { kind: batchType.kind, state, ...outline },

@@ -5,10 +5,10 @@ import type { Action, Text } from '../../../core/cards/card.ts';
 import { count } from '../../../core/text.ts';
 import { showAllWork } from '../../todo/cards.ts';
 import { byUrgency } from '../../todo/order.ts';
-import type { BatchState, ManualStep } from '../batch/state.ts';
+import { type BatchState, hasManualWork, type ManualStep } from '../batch/state.ts';
 
-function isUnfinished({ isLeak, left, others = [], rotations }: BatchState): boolean {
-  return isLeak && (left.length + others.length > 0 || rotations.some(({ state }) => state !== 'rotated'));
+function isUnfinished(batch: BatchState): boolean {
+  return batch.isLeak && (hasManualWork(batch) || batch.rotations.some(({ state }) => state !== 'rotated'));
 }
 
 /** Sorts the open work as the to-do list does. */

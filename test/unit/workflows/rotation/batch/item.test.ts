@@ -28,6 +28,18 @@ test.each([
   expect(shownText(card).includes('the database password for media/linkding')).toBe(isListed);
 });
 
+test.each(['rotate media/link*', 'leaked media/linkding'])(
+  '%s doesn’t warn if it is confirmed with nothing left to do',
+  async (line) => {
+    const harness = openHarness();
+    const ago = (minutes: number) => new Date(Date.now() - minutes * 60_000).toISOString();
+    harness.vault.rotations.set('linkding', ago(2));
+    harness.cluster.add(externalSecret('media/linkding', [], { staticRoles: [role], refreshTime: ago(1) }));
+    const card = await harness.ask(`secret ${line} --before ${ago(3)} --confirm`);
+    expect(card.state).toBe('info');
+  },
+);
+
 test.each([
   ['is replaced if nothing else reads it', [], true],
   ['is not replaced if something reads it from Vault', [copy], false],

@@ -8,7 +8,7 @@ import { describeMetrics } from './support/metrics.ts';
 import { addNewApps, moveAppIn } from './support/new-apps.ts';
 import { locksByOperation, namesWritten, recordLeases } from './support/observations.ts';
 import { missingNames, type NameLists, newestRelease, releases, sortedSet } from './support/releases.ts';
-import { withCurrentNames } from './support/replaced-fields.ts';
+import { withCurrentNames, withoutNewReasons } from './support/replaced-fields.ts';
 import { finishWork, startWork } from './support/scenario.ts';
 
 let leases: readonly KubeObject[];
@@ -51,7 +51,7 @@ describe('the newest release can read', () => {
   test.each(Object.entries(newestRelease().read('stored/record-schemas')))('%s records', (role, schema) => {
     const records = leases.filter((lease) => roleOf(lease) === role && hasRecord(lease)).map(recordOf);
     const open = withCurrentNames(withUnknownFields(schema));
-    expect(sortedSet(records.flatMap((record) => violations(open, record)))).toEqual([]);
+    expect(sortedSet(records.flatMap((record) => violations(open, withoutNewReasons(record))))).toEqual([]);
   });
 
   test.each(Object.entries(newestRelease().read('stored/state-schemas')))(

@@ -1,11 +1,14 @@
 /* The stored fields that the current schemas no longer have, and those that are now written under another name. */
 import { breakingChanges, type JsonSchema } from './json-schema.ts';
 
+/** `upgrade.ts` moves the items of these lists to another one, whose schema then checks them. */
+const moved = /^\.(?:faultIncidents|thawedInClusters)\[\]/;
+
 /** These had no effect in 0.10.0. */
 const unused = /(?:\.isProbed|^\.recording|\.reason\.entry)$/;
 
 export function lostFields(before: JsonSchema, after: JsonSchema): readonly string[] {
-  return breakingChanges(before, after, (path) => unused.test(path));
+  return breakingChanges(before, after, (path) => moved.test(path) || unused.test(path));
 }
 
 export function withoutUnusedFields(sample: unknown): object {
@@ -13,6 +16,13 @@ export function withoutUnusedFields(sample: unknown): object {
     const isOfReason = 'code' in this && key === 'entry';
     return isOfReason || key === 'isProbed' || key === 'recording' ? undefined : value;
   });
+}
+
+/** 0.10.0 drops a reason whose code it doesn't know, which its frozen schemas can't express. */
+export function withoutNewReasons(record: unknown): unknown {
+  return JSON.parse(JSON.stringify(record), (key, value) =>
+    key === 'reason' && value?.code === 'secret-orphaned' ? undefined : value,
+  );
 }
 
 const currentNames: Readonly<Record<string, readonly string[]>> = {

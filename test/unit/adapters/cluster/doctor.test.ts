@@ -333,8 +333,8 @@ describe('the External Secrets inspection reports', () => {
       );
   });
 
-  test('ExternalSecrets that fail, with the reason', async () => {
-    const cluster = await startCluster({ objects: [...objects, manifest('media/gone')] });
+  test('ExternalSecrets that fail, with the reason in their Events', async () => {
+    const cluster = await startCluster({ oldEvents: true, objects: [...objects, manifest('media/gone')] });
     await expect
       .poll(async () => problemsIn(await inspect(cluster)))
       .toEqual([

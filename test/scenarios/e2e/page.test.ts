@@ -170,6 +170,22 @@ it('edits a message in place, handles its button, and announces the final state 
   expect(complaints).toEqual([]);
 });
 
+it('wraps a command only between its words', async (context) => {
+  const { page } = use(context);
+  const lineTops =
+    await page.evaluate(`import(new URL('mrkdwn.js', document.querySelector('script[src]').src).href).then(({ mrkdwn }) => {
+    const box = document.body.appendChild(document.createElement('div'));
+    box.style.width = '62px';
+    box.append(...[mrkdwn('\`exec -it\`')].flat());
+    const range = document.createRange();
+    range.selectNodeContents(box.querySelector('.word').firstChild);
+    const tops = [...range.getClientRects()].map(({ top }) => top);
+    box.remove();
+    return tops;
+  })`);
+  expect(lineTops).toHaveLength(1);
+});
+
 it('shows a private message only to its recipient, and renders markup as text', async (context) => {
   const { page } = use(context);
   await say(page, '/secret alone');

@@ -29,9 +29,11 @@ export interface Orphans {
 
 /** Covers every mount. A record only counts while the caches agree, so a restored ExternalSecret ends it at once. */
 export async function readOrphans(
-  ports: OrphanPorts & { readonly records: RecordStore },
+  ports: OrphanPorts & { readonly records: RecordStore; readonly noSigningKey?: unknown },
   call: Call,
 ): Promise<Orphans> {
+  // Such a CLI can never read a record, and can't change anything.
+  if (ports.noSigningKey !== undefined) return { orphans: [] };
   return attempt(call, async (): Promise<Orphans> => {
     const { readable, rejected } = await ports.records.of(orphanedSecrets).scan(call);
     const orphans = readable.flatMap(({ record }) => orphansOf(ports, record));

@@ -1,5 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { keylessRecordStore } from '../../../../src/app/signing-keys.ts';
 import { planContextOf } from '../../../../src/changes/delivery/plan/context.ts';
+import { readOrphans } from '../../../../src/changes/orphans/read.ts';
 import { orphanedSecrets } from '../../../../src/changes/orphans/record.ts';
 import { OrphanWatch } from '../../../../src/features/unread-paths/orphan-watch.ts';
 import { planScheduledItem } from '../../../../src/workflows/rotation/batch/unattended.ts';
@@ -192,4 +194,11 @@ test('status isn’t green if the records can’t be read', async () => {
   expect(await read('secret status hub/bus')).toContain(
     'couldn’t check for apps whose ExternalSecret is gone',
   );
+});
+
+test('a CLI without a signing key doesn’t count that as a failed check', async () => {
+  const { view } = await openSharedToken();
+  const noSigningKey = fault('config-invalid');
+  const records = keylessRecordStore(noSigningKey, { clock });
+  expect(await readOrphans({ ...view, records, noSigningKey }, call)).toEqual({ orphans: [] });
 });

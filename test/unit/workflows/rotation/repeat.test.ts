@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { FakeWorker } from '../../../support/fake-worker.ts';
 import { admin, canary, clock, type Harness, openHarness, shownText } from '../../../support/harness.ts';
@@ -92,4 +92,23 @@ test('an undo that was saved late doesn’t undo its retyped copy', async () => 
   const before = changesOf(harness);
   expect((await run()).title).toBe('Nothing more was undone in media/jellyfin');
   expect(changesOf(harness)).toEqual(before);
+});
+
+test('an undo that was saved late doesn’t end the wait of a later change', async () => {
+  const harness = open();
+  const custom = { 'chatelaine-locations': 'api-key=vault-only', 'chatelaine-proven': 'v7' };
+  harness.vault.put('media/jellyfin', { 'api-key': canary }, custom);
+  const run = arrive(harness, 'secret undo media/jellyfin --confirm');
+  const [waiting, ready] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  vi.spyOn(harness.cluster, 'awaitRollout').mockImplementation(async (_baseline, { signal }) => {
+    signal.addEventListener('abort', () => ready.reject(signal.reason));
+    waiting.resolve();
+    await ready.promise;
+    return harness.cluster.rollout;
+  });
+  const rotation = harness.ask('secret rotate media/jellyfin api-key');
+  await waiting.promise;
+  expect((await run()).title).toBe('Nothing more was undone in media/jellyfin');
+  ready.resolve();
+  expect((await rotation).state).toBe('success');
 });

@@ -100,6 +100,7 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'kubectl annotate helmrelease ${} ${} --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)"': {
     fill: [['app', '-n default']],
   },
+  'kubectl describe certificates,certificaterequests ${}': { fill: [['-n default']] },
   'kubectl describe clusterissuers,issuers -A': {},
   'kubectl describe externalsecret -n ${} ${}': { fill: [['default', 'app']] },
   'kubectl describe ${} -n ${} ${}': { fill: [['kustomization', 'flux-system', 'apps']] },

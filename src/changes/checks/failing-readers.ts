@@ -8,7 +8,7 @@ import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import { includesKey } from '../../keys/selection/missing.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import { isUnfinished } from '../delivery/state.ts';
-import { findFailure } from '../delivery/sync-failure.ts';
+import { findSyncFailure } from '../delivery/sync-failure.ts';
 import { readKeysIfAny } from '../lost/find.ts';
 import type { PlannedChange, VaultChange } from './change.ts';
 import { isUndo } from './delivery-checks.ts';
@@ -48,7 +48,7 @@ async function findLastingCause(
   source: VaultChange,
   context: PlanContext,
 ): Promise<string | undefined> {
-  const failure = await findFailure(reader, context.secretSync, context.call);
+  const failure = await findSyncFailure(reader, context.secretSync, context.call);
   // Vault has just answered, and a store that isn't Ready is reported as an outage.
   if (failure?.hasReadyStore !== true) return undefined;
   const missing = await describeMissingEntry(reader, context);

@@ -7,7 +7,7 @@ import type { SecretSync, SyncedSecret, SyncFailure } from '../../core/ports/sec
 /** A bulk rotation plans thousands of changes in one call, and `failures` lists the Events of a whole cluster. */
 const known = new WeakMap<Call, Map<SyncedSecret | undefined, SyncFailure>>();
 
-export async function findFailure(
+export async function findSyncFailure(
   reader: SyncedSecret,
   secretSync: Pick<SecretSync, 'failures' | 'externalSecret'>,
   call: Call,

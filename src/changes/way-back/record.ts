@@ -29,7 +29,7 @@ import {
 } from '../../keys/state/way-back.ts';
 import { isValueSuspect } from '../delivery/blame.ts';
 import { type DeliveryState, isFailingConsumer } from '../delivery/state.ts';
-import { findFailure } from '../delivery/sync-failure.ts';
+import { findSyncFailure } from '../delivery/sync-failure.ts';
 import { lackedKeys } from '../references/stuck.ts';
 import { updateOrWarn } from '../write/record-version.ts';
 import { findLastWithKeys, readWayBackOfSync } from './read.ts';
@@ -70,7 +70,7 @@ async function findForSync(context: Context, call: Call): Promise<WayBack | unde
   for (const failed of state.readers.filter((each) => ['failed', 'late'].includes(each.state))) {
     const reader = secretSync.externalSecret(failed);
     if (reader === undefined || !isFailingSecret(reader)) continue;
-    const failure = await findFailure(reader, secretSync, call);
+    const failure = await findSyncFailure(reader, secretSync, call);
     const how = { hasReadyStore: failure?.hasReadyStore === true, now: clock.now() };
     const found = await readWayBackOfSync({ vault, call }, reader, how);
     if (found === undefined) continue;

@@ -84,9 +84,9 @@ async function problemLines(
 }
 
 /** The bot only repeats the fixed words of cert-manager's messages. */
-function describeCommand({ namespace, name }: Certificate): Text {
+function describeCommand({ namespace }: Certificate): Text {
   return [
     'For the full text, run ',
-    shell`kubectl describe certificate ${namespaceFlags(namespace)} ${name}`,
+    shell`kubectl describe certificates,certificaterequests ${namespaceFlags(namespace)}`,
   ];
 }

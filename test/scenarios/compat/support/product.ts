@@ -207,9 +207,6 @@ function toJsonSchema(schema: z.ZodType): JsonSchema {
   }) as JsonSchema;
 }
 
-/** Only some journals had these names, so the frozen schemas have the usual ones. */
-const occasionalNames = ['checkedReaders', 'lockWithOpenLeak', 'issuerKeys', 'scopeOfKeys'];
-
 function useStoredNames({
   zodSchema,
   jsonSchema,
@@ -221,8 +218,8 @@ function useStoredNames({
   if (values !== undefined) jsonSchema.enum = jsonSchema.enum?.map((each) => values[String(each)] ?? each);
   if (!(zodSchema instanceof z.ZodObject)) return;
   const nameOf = (key: string): string => {
-    const { field = key } = storedNamesOf(zodSchema.shape[key]);
-    return occasionalNames.includes(field) ? key : field;
+    const { field = key, onlyWith } = storedNamesOf(zodSchema.shape[key]);
+    return onlyWith === undefined ? field : key;
   };
   const fields = Object.entries(jsonSchema.properties ?? {});
   jsonSchema.properties = Object.fromEntries(fields.map(([key, field]) => [nameOf(key), field]));

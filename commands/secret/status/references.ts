@@ -1,7 +1,7 @@
 /** Presents, for `secret status`, the values that don't get from the Secret to the app. */
 
 import { findStalled } from '../../../src/changes/apps/stalled.ts';
-import { surveyApps } from '../../../src/changes/apps/survey.ts';
+import { type AppScope, surveyApps } from '../../../src/changes/apps/survey.ts';
 import { findUnmet, type UnmetReference, withOrphans } from '../../../src/changes/apps/unmet.ts';
 import { otherHolder } from '../../../src/changes/delivery/inventory.ts';
 import { unverifiableHolder } from '../../../src/changes/delivery/state.ts';
@@ -11,6 +11,7 @@ import type { Holder, Inventory } from '../../../src/changes/verdict/inventory.t
 import { reasonsOf } from '../../../src/changes/verdict/inventory-cards.ts';
 import { plainText } from '../../../src/core/cards/card.ts';
 import { ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
+import { locate, noFocus } from '../../../src/core/names/locate.ts';
 import { formatObjectName, QualifiedNamespace } from '../../../src/core/names/names.ts';
 import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import type { MissingKeyCause } from '../../../src/core/reasons/references.ts';
@@ -38,7 +39,10 @@ export async function withStuckPods(
   const namespace = QualifiedNamespace.safeParse(target.split('/')[0]).data;
   if (namespace === undefined || !isKnownError(error, 'no-such-secret')) return error;
   const secrets = context.secrets.all(namespace);
-  const survey = await surveyApps(context, { secrets, includes: () => true }, 'namespace');
+  const includes: AppScope['includes'] = (each) =>
+    [each.namespace, locate(noFocus, each).namespace].includes(namespace) &&
+    context.permissions.allows(context.actor, 'read', { namespace: each.namespace });
+  const survey = await surveyApps(context, { secrets, includes }, 'namespace');
   const { orphans } = await readOrphans(context, context.call);
   const certain = withOrphans(
     findUnmet(context, survey, () => undefined),

@@ -7,7 +7,7 @@ import { OrphanWatch } from '../../../../src/features/unread-paths/orphan-watch.
 import { planScheduledItem } from '../../../../src/workflows/rotation/batch/unattended.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
-import { canary, clock, nightContext, openHarness } from '../../../support/harness.ts';
+import { canary, clock, mediaPerson, nightContext, openHarness } from '../../../support/harness.ts';
 import { container, pod } from '../../../support/pods.ts';
 import { recordsIn } from '../../../support/records.ts';
 import { call } from '../first-values/new-app.ts';
@@ -60,6 +60,24 @@ test.each(['todo', 'status hub/bus', 'status home/lights', 'status home/lights-w
   '%s names the app whose ExternalSecret is gone',
   async (line) => {
     expect(await (await openPruned()).read(`secret ${line}`)).toContain(named);
+  },
+);
+
+test.each(['status media/other', 'status media/lights'])(
+  '%s doesn’t name an app in another namespace',
+  async (line) => {
+    const { cluster, vault, read } = await openPruned();
+    vault.put('media/other', { TOKEN: canary });
+    cluster.add(externalSecret('media/other', ['media/other']));
+    expect(await read(`secret ${line}`)).not.toContain('Deployment home/lights');
+  },
+);
+
+test.each(['todo', 'list', 'status home/lights'])(
+  '%s doesn’t name the app to someone who can’t read its namespace',
+  async (line) => {
+    const { ask } = await openPruned();
+    expect(flat(await ask(`secret ${line}`, mediaPerson))).not.toContain('Deployment home/lights');
   },
 );
 

@@ -44,7 +44,17 @@ export type ReferenceState = z.infer<typeof ReferenceState>;
 
 const empty: ReferenceState = { last: 0, incidents: [] };
 
-export const referenceRecord = { name: 'optional-incident-references', schema: ReferenceState, empty };
+export const referenceRecord = {
+  name: 'optional-incident-references',
+  schema: ReferenceState,
+  empty,
+  // A pod that doesn't know this reason would drop it, find no stuck pod, and end the alert.
+  formats: {
+    newest: 2,
+    of: ({ incidents }: { readonly incidents: readonly Partial<ReferenceIncident>[] }): number =>
+      incidents.some(({ reason }) => reason?.code === 'secret-orphaned') ? 2 : 1,
+  },
+};
 
 export interface ReferenceObservation {
   readonly at: number;

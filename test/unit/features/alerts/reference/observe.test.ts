@@ -4,8 +4,10 @@ import { referenceCard } from '../../../../../src/features/alerts/reference/card
 import { referenceRecord, updateReferences } from '../../../../../src/features/alerts/reference/incidents.ts';
 import { observeReferences } from '../../../../../src/features/alerts/reference/observe.ts';
 import { externalSecret, FakeCluster, workload } from '../../../../support/fake-cluster.ts';
+import { FakeLeases } from '../../../../support/fake-leases.ts';
 import { fault } from '../../../../support/fake-vault.ts';
 import { container, pod } from '../../../../support/pods.ts';
+import { recordsIn } from '../../../../support/records.ts';
 
 const rules = { graceMs: 60_000, stableMs: 300_000 };
 const waiting = (secret: string, key?: string) => ({
@@ -79,6 +81,22 @@ test.each([
     expect((await world.after(0.1)).map((each) => referenceCard(each).title)).toEqual(titles);
   },
 );
+
+test('a pod that only knows the first format refuses that alert’s record, and so can’t end it', async () => {
+  const world = open({});
+  const records = recordsIn(new FakeLeases());
+  const readInFirstFormat = async () => {
+    const call = { signal: new AbortController().signal };
+    const stored = records.of(referenceRecord);
+    const { lease } = await stored.save(await stored.get(call), world.state, call);
+    return records.read({ ...referenceRecord, formats: undefined }, lease).rejected?.problem;
+  };
+  expect(await readInFirstFormat()).toBeUndefined();
+  world.cluster.run(workload('home/wiki'));
+  world.orphaned = [{ namespace: 'home', name: 'wiki', reader: 'wiki', since: 0, isKept: false }];
+  await world.after(1);
+  expect(await readInFirstFormat()).toBe('unreadable');
+});
 
 test('that alert ends when the ExternalSecret is back', async () => {
   const world = open({});

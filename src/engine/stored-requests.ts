@@ -15,8 +15,8 @@ const closedRequest: Partial<JournalEntry> = { phase: 'closed', state: {} };
 type Reclaim = (journal: Journal, call: Call) => Promise<Journal | undefined>;
 
 export class StoredRequests {
-  /** The journals of requests that haven't been answered yet, by ID. */
-  readonly #unanswered = new Map<string, Journal>();
+  /** The journals of requests that haven't been answered, nor become an operation, by ID. */
+  readonly unanswered = new Map<string, Journal>();
   /** Aborts the command that a request runs. A stall only aborts it before its operation has started. */
   readonly #commands = new WeakMap<Journal, AbortController>();
   readonly #callFor: (entry: JournalEntry) => Call;
@@ -27,21 +27,8 @@ export class StoredRequests {
     this.#reclaim = reclaim;
   }
 
-  journalOf(id: string): Journal | undefined {
-    return this.#unanswered.get(id);
-  }
-
-  journals(): readonly Journal[] {
-    return [...this.#unanswered.values()];
-  }
-
   isOpen(journal: Journal): boolean {
-    return this.journalOf(journal.id) === journal;
-  }
-
-  /** Call this once an operation has started in the request's journal. */
-  forget(id: string): void {
-    this.#unanswered.delete(id);
+    return this.unanswered.get(journal.id) === journal;
   }
 
   abortCommand(journal: Journal): void {
@@ -54,11 +41,11 @@ export class StoredRequests {
     const { asked, answer: card } = state as Pick<StoredRequest, 'asked'> & { readonly answer?: StoredCard };
     const call = this.#callFor(journal.entry);
     const command = new AbortController();
-    this.#unanswered.set(journal.id, journal);
+    this.unanswered.set(journal.id, journal);
     this.#commands.set(journal, command);
     const giveUp = (): void => {
       if (!this.isOpen(journal)) return;
-      this.forget(journal.id);
+      this.unanswered.delete(journal.id);
       command.abort(journal.signal.reason);
     };
     journal.signal.addEventListener('abort', giveUp, { once: true });
@@ -92,7 +79,7 @@ export class StoredRequests {
       close: async () => {
         if (isReclaimable()) journal.updateForReclaim(closedRequest);
         if (!this.isOpen(journal)) return;
-        this.forget(journal.id);
+        this.unanswered.delete(journal.id);
         await journal.save(closedRequest, call);
         journal.stopRenewing();
       },

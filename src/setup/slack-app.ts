@@ -86,9 +86,7 @@ export const slackAppsUrl = 'https://api.slack.com/apps';
 export function slackAppSteps(): string {
   return [
     `To create the Slack app, open ${slackAppsUrl}, choose “Create New App” and “From a manifest”, and paste this line as JSON:`,
-    '',
     JSON.stringify(manifest),
-    '',
     'Then create and install the app. Slack may show both of its tokens at once, so keep that page open.',
   ].join('\n');
 }

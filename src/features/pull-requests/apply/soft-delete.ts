@@ -7,6 +7,7 @@ import type { Call } from '../../../core/async/call.ts';
 import { attempt } from '../../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { sentence } from '../../../core/cards/card.ts';
+import { locateName, noFocus } from '../../../core/names/locate.ts';
 import { formatObjectName, VaultPath } from '../../../core/names/names.ts';
 import { permitted } from '../../../core/permit.ts';
 import { viewField } from '../../../core/ports/fleet.ts';
@@ -89,12 +90,17 @@ async function findUseInCluster(
   const [unreachable] = cluster.health().unreachable ?? [];
   if (unreachable !== undefined) return { code: 'cluster-unreachable', cluster: unreachable };
   if (!cluster.health().ready) return { code: 'cluster-unreachable' };
-  const others = await findOtherHolders({ ...context, call }, { secrets: [], paths: [path] });
+  const holders = await findOtherHolders({ ...context, call }, { secrets: [], paths: [path] });
+  // The pull request warned of the workloads that its own ExternalSecret served, and was approved.
+  const removed = locateName(noFocus, context.state.progress.target).name;
+  const others = holders.filter(
+    ({ reason }) => reason?.code !== 'secret-orphaned' || locateName(noFocus, reason.target).name !== removed,
+  );
   const readers = secretSync.possibleReadersOf(path);
   if (readers.length > 0)
     return { code: 'external-secrets', names: readers.slice(0, maxNames).map(formatObjectName) };
   if (others.length === 0) return undefined;
-  // An entry without a kind stands for objects that the bot couldn't list. Its `why` tells the user how to fix that,
+  // An entry without a kind stands for objects that the bot couldn't list. Its reason tells the user how to fix that,
   // so it is appended.
   const unlisted = others.find(({ kind }) => kind === '');
   return {

@@ -151,6 +151,19 @@ describe('removing a secret', () => {
     expect(harness.vault.writes).toEqual([]);
   });
 
+  test.each([
+    ['media/plex', true],
+    ['media/pruned', false],
+  ])('with an app that ExternalSecret %s left behind, the path is deleted: %s', async (target, expected) => {
+    const harness = open();
+    await harness.ask(ask);
+    merge(harness);
+    const reason = { code: 'secret-orphaned', secret: 'plex', target };
+    harness.cluster.unverifiable = [{ kind: 'Deployment', ...objectName('media/plex'), reason }];
+    await harness.follow(() => plainText(lastOf(harness).title).includes('has been removed'));
+    expect(isDeleted(harness)).toBe(expected);
+  });
+
   test('changes nothing if its proposal is closed', async () => {
     const harness = open();
     await harness.ask(ask);

@@ -238,8 +238,6 @@ test.each([
 
 test('without a workload, only a person closes it, and its version stays until they delete it', async () => {
   const lab = await openLab('renamed');
-  await lab.putSecret('app', [key]);
-  await lab.putWorkload('app', envFrom('app'));
   await lab.putSecret('app', [key], 'app-secret');
   expect((await lab.reportLeak()).result.state).toBe('failure');
   const synced = await lab.run('sync renamed/app');

@@ -1,5 +1,6 @@
 /** Apps whose ExternalSecret is Ready, or merely mistyped, but that don't get their values. */
 
+import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { channels, people } from '../../../playground/slack/seed.ts';
 import { namesOf, showEntry } from '../../../playground/text-client.ts';
@@ -74,10 +75,15 @@ test('a workload’s new key gets an alert, and then its first value', async () 
 
 test('a running app whose ExternalSecret is pruned gets an alert, until that is restored', async () => {
   await deploy('pruned', 'TOKEN');
-  // The record of last readers shows that the bot has seen the ExternalSecret.
-  const remembered = () => JSON.stringify(world.kubernetes.objects('Lease')).includes('media/pruned');
-  await expect.poll(remembered, soon).toBe(true);
-  world.kubernetes.remove('ExternalSecret', 'media', 'pruned');
+  // The bot only misses an ExternalSecret that it has seen synced, and nothing shows when it last looked.
+  const pruneAfterLook = async () => {
+    putSecret('pruned');
+    await setTimeout(2_500);
+    world.kubernetes.remove('ExternalSecret', 'media', 'pruned');
+    await setTimeout(2_500);
+    return JSON.stringify(world.kubernetes.objects('Lease')).includes('optional-orphaned-secret');
+  };
+  await expect.poll(pruneAfterLook, soon).toBe(true);
   await alertAbout('Deployment media/pruned has lost the ExternalSecret');
   putSecret('pruned');
   await alertAbout('Deployment media/pruned is no longer missing an ExternalSecret');

@@ -315,7 +315,10 @@ test('status names the key that an app lacks from its other Secret', async () =>
   await remove('second');
 });
 
-test('status names the same cause of a failing sync as the lists', async () => {
+test('status names the same cause of a failing sync as the lists', async ({ onTestFinished }) => {
+  // Only the Events of an older External Secrets have this cause.
+  world.kubernetes.faults.sanitisedEvents = false;
+  onTestFinished(() => void (world.kubernetes.faults.sanitisedEvents = true));
   const spec = { ...store.spec, conditions: [{ namespaces: ['media'] }] };
   world.kubernetes.put({ ...store, metadata: { name: 'narrow' }, spec });
   world.vault.write('excluded/shop', { SESSION_SECRET: 'first' }, 'ada');

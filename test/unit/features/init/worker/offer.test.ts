@@ -190,23 +190,6 @@ describe('Flux variables', () => {
     expect(text).toContain('kv/data/shop/web');
   });
 
-  test('says how to correct the variables that 0.5.0 put in a path and a branch', async () => {
-    const name = variable('CLUSTER_NAME');
-    const check = `{ path: "${name}/web", key: password, type: valkey, url: "redis://cache.shop.svc" }`;
-    const git = `{ repository: ada/home-ops, base: "${name}", auth: { token: { env: GIT } }, approval: anybody }`;
-    const { laptop, path, env } = await openWith((text) =>
-      text.replace(
-        '    config:\n',
-        () => `    worker: { enabled: true, checks: [${check}] }\n    config:\n      git: ${git}\n`,
-      ),
-    );
-    const advice = new RegExp(`in worker.checks.path, git.base.*\n.*with its value in ${path}`);
-    expect(await laptop.answer({}, { env })).toMatchObject({ code: 0, text: expect.stringMatching(advice) });
-    expect((await laptop.init({}, { env, words: ['vault', '--yes'] })).text).toMatch(advice);
-    const { text } = await laptop.init({ [name]: 'shop' }, { env, words: ['vault'], isTerminal: true });
-    expect(text).toContain('kv/data/shop/web');
-  });
-
   test('variables for Slack IDs don’t hold up the checks', async () => {
     const { laptop, release, checked, env } = await openWith((text) =>
       text

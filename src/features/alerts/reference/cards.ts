@@ -36,7 +36,7 @@ function orphanCard({ secret, workload, reason, since, calmSince }: ReferenceInc
       state: 'info',
       title: `${workload} is no longer missing an ExternalSecret`,
       lines: [
-        `The ExternalSecret is back, something else makes Secret ${secret}, or the workload no longer uses it.`,
+        `The ExternalSecret is back, something else makes Secret ${secret}, or the workload no longer uses it or is scaled to zero.`,
       ],
     };
   return {

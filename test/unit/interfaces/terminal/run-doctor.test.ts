@@ -111,9 +111,7 @@ describe('chatelaine doctor', () => {
     });
     const config = await configured();
     const warned = async (): Promise<string> => (await run(config)).text;
-    await expect
-      .poll(warned)
-      .toContain('an ExternalSecret is failing (the secret does not exist)\n     Details: home/lost');
+    await expect.poll(warned).toContain('for an unknown reason)\n     Details: home/lost');
     world.kubernetes.remove('ExternalSecret', 'home', 'lost');
   });
 

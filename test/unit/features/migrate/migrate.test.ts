@@ -335,7 +335,10 @@ describe('records of the new release', () => {
       call,
     );
     await cluster.run(acceptAll);
-    expect(await cluster.confirmations()).toMatchObject([newer, { item: 'restore-drill' }]);
+    expect(await cluster.confirmations()).toEqual([
+      newer,
+      expect.objectContaining({ item: 'restore-drill' }),
+    ]);
   });
 
   test.each<[string, (lease: Lease, role: string) => Lease]>([

@@ -39,7 +39,7 @@ describe.each([
   ['login-failing', failWith('login-refused'), /log ?in/, ['status']],
   ['policy-denied', failWith('policy-denied'), /policy denies/, ['list', 'status']],
   ['sync-down', stopController, /controller isn’t running/, ['list', 'status']],
-  ['nodes-down', (harness) => seal(harness, 1), /vault-1 is sealed/, []],
+  ['nodes-down', (harness) => seal(harness, 1), /vault-1 is sealed/, ['list', 'status']],
   ['certificate-expiring', expireCertificate, /certificate expires soon/, []],
 ])('during the outage %s', (code, begin, words, others) => {
   test('the to-do list names it, and fails with --exit-code unless Vault’s certificate only expires soon', async () => {

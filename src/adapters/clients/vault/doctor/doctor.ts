@@ -3,7 +3,7 @@
 import type { Call } from '../../../../core/async/call.ts';
 import { shell } from '../../../../core/cards/shell-command.ts';
 import { beyondLimit, type DoctorCheck, type Finding, findingsFor } from '../../../../core/ports/doctor.ts';
-import type { Vault } from '../../../../core/ports/vault.ts';
+import type { Replica, Vault } from '../../../../core/ports/vault.ts';
 import { revokeToken, type VaultAuth } from '../auth.ts';
 import { actorHeaders } from '../bot-client.ts';
 import type { Kv } from '../read.ts';
@@ -47,10 +47,9 @@ export function createVaultDoctorCheck(options: VaultDoctorOptions): DoctorCheck
       const rest =
         issued === undefined
           ? [findings.unknown('the bot’s Vault permissions', 'the check requires a successful login')]
-          : await inspectWithToken(options, issued.token, call);
+          : await inspectWithToken(options, issued.token, states, call);
       return [
         ...checkReplicas(states),
-        ...(issued === undefined ? [] : await inspectMembers(options, states, call)),
         ...health,
         ...checkCertificate(vault.expiringCertificate()),
         ...checkRelease(states),
@@ -70,6 +69,7 @@ const maxPathsToInspect = 200;
 async function inspectWithToken(
   options: VaultDoctorOptions,
   token: string,
+  replicas: readonly Replica[],
   call: Call,
 ): Promise<readonly Finding[]> {
   const { connection, vault, auth } = options;
@@ -84,11 +84,13 @@ async function inspectWithToken(
     const all = await options.reads(call);
     const paths = all.paths.slice(0, maxPathsToInspect);
     const reads = { paths, staticRoles: all.staticRoles.slice(0, maxPathsToInspect) };
-    const [policy, secrets] = await Promise.all([
+    const [members, policy, secrets] = await Promise.all([
+      inspectMembers({ kv, name: options.name }, replicas, call),
       inspectPolicy(kv, reads, call),
       inspectPaths(kv, all, call),
     ]);
     return [
+      ...members,
       ...policy,
       ...beyondLimit('Vault', 'paths in the policy check', all.paths.length, maxPathsToInspect),
       ...secrets,

@@ -11,12 +11,7 @@ import {
   hasNodeList,
   listingAdvice,
 } from '../../../../core/ports/raft-members.ts';
-import {
-  type Replica,
-  unsealCommand,
-  unsealNamespaceAdvice,
-  type Vault,
-} from '../../../../core/ports/vault.ts';
+import { type Replica, unsealCommand, unsealNamespaceAdvice } from '../../../../core/ports/vault.ts';
 import {
   certificateAdvice,
   hiddenSealAdvice,
@@ -32,6 +27,8 @@ import {
   removedAdvice,
 } from '../../../../core/ports/vault-nodes.ts';
 import { count } from '../../../../core/text.ts';
+import { readRaft } from '../raft.ts';
+import type { Kv } from '../read.ts';
 import { type ReplicaAddress, statusRequest } from '../replicas.ts';
 import type { VaultConnection } from '../request.ts';
 
@@ -84,12 +81,12 @@ export function checkReplicas(replicas: readonly Replica[]): readonly Finding[] 
 
 /** Without a list of nodes, the configuration's check already asks for one. */
 export async function inspectMembers(
-  { vault, name }: { readonly vault: Pick<Vault, 'raft'>; readonly name?: string | undefined },
+  { kv, name }: { readonly kv: Pick<Kv, 'send'>; readonly name?: string | undefined },
   replicas: readonly Replica[],
   call: Call,
 ): Promise<readonly Finding[]> {
   if (!hasNodeList(replicas) || !replicas.some(({ state }) => state === 'active')) return [];
-  const peers = findUnwatchedPeers(await vault.raft(call), replicas);
+  const peers = findUnwatchedPeers(await readRaft(kv, call), replicas);
   if (peers.length === 0) return [];
   const evidence = `Raft has more members than the ${count(replicas.length, 'configured node')}`;
   return [findings.warning(describeUnlistedPeers(peers), evidence, listingAdvice(peers, replicas, name))];

@@ -85,7 +85,9 @@ test.each<[string, string, (harness: Harness) => void]>([
   const again = await harness.ask(confirmationOf(preview));
   expect(again.title).toContain('The plan has changed');
   expect(shownText(again)).toContain(shown);
-  expectUntouched(harness);
+  // Only the leak is recorded.
+  expect(harness.vault.writes.filter((each) => !each.startsWith('annotate '))).toEqual([]);
+  expect([harness.cluster.marks, harness.cluster.restarted]).toEqual([[], []]);
   await harness.ask(confirmationOf(again));
   expect(harness.vault.writes).toContain('patch media/jellyfin api-key');
 });

@@ -281,6 +281,7 @@ describe.each([
     expect(await before.vault.raft(call)).toEqual({
       state: 'unknown',
       why: 'Vault doesn’t use Raft storage',
+      isAbsent: true,
     });
     await vaultCall(dev.address, dev.rootToken)('POST', 'sys/seal');
     expect(await after.vault.replicas(call)).toMatchObject([{ state: 'sealed', product }]);

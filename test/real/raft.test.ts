@@ -56,11 +56,12 @@ async function seen(): Promise<Record<string, string>> {
  * The state that the bot sees if it knows no nodes, and a load balancer sends it to this one. An OpenBao standby may answer
  * reads without a leader, so the bot needs its login, and keeps its client between polls, to find that writes fail.
  */
-function watchThrough({ address }: Replica): () => Promise<string | undefined> {
+async function watchThrough({ address }: Replica): Promise<() => Promise<string | undefined>> {
   const tokenFile = join(cluster().folder, 'raft-token');
   const auth = { kind: 'kubernetes', mount: 'kubernetes', role: 'chatelaine', tokenFile } as const;
   const balanced = connectVault({ address, mount: VaultMount.parse('kv'), auth, log: silentLog });
   onTestFinished(() => balanced.close());
+  await expect.poll(() => balanced.vault.fault(call(), 0)).toBeUndefined();
   return async () => (await balanced.vault.replicas(call()))[0]?.state;
 }
 
@@ -155,7 +156,7 @@ describe('three Raft nodes', () => {
       // OpenBao 2.6 and later omit is_self when it is false.
       expect(leader.body.is_self ?? false).toBe(isActive);
       expect(health).toBe(isActive ? 200 : 429);
-      await expect.poll(watchThrough(replica), { timeout: 20_000 }).toBe('active');
+      await expect.poll(await watchThrough(replica), { timeout: 20_000 }).toBe('active');
     }
   });
 
@@ -269,6 +270,7 @@ describe('the active node', () => {
 describe('the whole cluster', () => {
   test('with all but one node sealed, the last node has no leader and gives no definite answer', async () => {
     await settled();
+    const watchers = await Promise.all(vault.replicas.map(watchThrough));
     await vault.seal(await vault.active());
     await vault.seal(await vault.active());
     const alone = await findWhere(false);
@@ -287,7 +289,7 @@ describe('the whole cluster', () => {
     await expect
       .poll(async () => Object.values(await seen()).toSorted())
       .toEqual(['sealed', 'sealed', 'standby']);
-    await expect.poll(watchThrough(alone), { timeout: 20_000 }).toBe('standby');
+    await expect.poll(watchers[vault.replicas.indexOf(alone)]).toBe('standby');
   });
 
   test('when sealed, reports the seal on each node and serves nothing else', async () => {

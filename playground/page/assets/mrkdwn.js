@@ -46,7 +46,9 @@ function whole(part) {
 
 /** A browser would also wrap after a hyphen, in the middle of a flag. */
 function code(text) {
-  const words = text.split(/( +)/).map((word) => (word.includes('-') ? h('span', { class: 'word' }, word) : word));
+  const words = text
+    .split(/( +)/)
+    .map((word) => (word.includes('-') ? h('span', { class: 'word' }, word) : word));
   return h('code', {}, words);
 }
 

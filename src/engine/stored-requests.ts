@@ -19,11 +19,9 @@ export class StoredRequests {
   readonly unanswered = new Map<string, Journal>();
   /** Aborts the command that a request runs. A stall only aborts it before its operation has started. */
   readonly #commands = new WeakMap<Journal, AbortController>();
-  readonly #callFor: (entry: JournalEntry) => Call;
   readonly #reclaim: Reclaim;
 
-  constructor(callFor: (entry: JournalEntry) => Call, reclaim: Reclaim) {
-    this.#callFor = callFor;
+  constructor(reclaim: Reclaim) {
     this.#reclaim = reclaim;
   }
 
@@ -36,10 +34,9 @@ export class StoredRequests {
   }
 
   /** Holds the journal until its request is closed, or becomes an operation. */
-  hold(journal: Journal): StoredRequest {
+  hold(journal: Journal, call: Call): StoredRequest {
     const { requestId, actor, replyTo, state, fault, startedAt } = journal.entry;
     const { asked, answer: card } = state as Pick<StoredRequest, 'asked'> & { readonly answer?: StoredCard };
-    const call = this.#callFor(journal.entry);
     const command = new AbortController();
     this.unanswered.set(journal.id, journal);
     this.#commands.set(journal, command);
@@ -85,7 +82,7 @@ export class StoredRequests {
       },
       reclaim: async () => {
         const next = isReclaimable() ? await this.#reclaim(journal, call) : undefined;
-        return next === undefined || next.entry.phase === 'closed' ? undefined : this.hold(next);
+        return next === undefined || next.entry.phase === 'closed' ? undefined : this.hold(next, call);
       },
     };
   }

@@ -6,7 +6,7 @@ import type { WorkItem } from '../../../src/workflows/todo/items.ts';
 import { kindsOfWork, type WorkKind } from '../../../src/workflows/todo/kinds.ts';
 import { findBlocker } from '../../../src/workflows/todo/problems.ts';
 
-export interface Observed {
+interface Observed {
   /** Covers the other apps that read the same place in Vault too. */
   readonly verdict: Verdict;
   /** Set for a new secret that can't sync until someone enters its value. */
@@ -25,10 +25,10 @@ export interface Observed {
 }
 
 /** How far the newest value has got. `unverified` means that nothing is known to be wrong. */
-export type Delivery = 'failing' | 'warning' | 'being-checked' | 'awaiting-value' | 'unverified' | 'complete';
+type Delivery = 'failing' | 'warning' | 'being-checked' | 'awaiting-value' | 'unverified' | 'complete';
 
 /** What the colour and the title are about. */
-export type Concern =
+type Concern =
   | { readonly is: 'urgent-work' | 'being-checked'; readonly item: WorkItem }
   | { readonly is: 'outage'; readonly outage: Outage }
   | { readonly is: Exclude<Delivery, 'being-checked'> | 'last-copies' | 'unread-path' | 'neutral-doubt' };

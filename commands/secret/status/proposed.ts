@@ -4,7 +4,7 @@ import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import { locateName, noFocus } from '../../../src/core/names/locate.ts';
 import { listInProse, plural } from '../../../src/core/text.ts';
-import { everySpelling, matchName, type Nameable } from '../../../src/engine/permissions/secret-names.ts';
+import { everySpelling, matchName } from '../../../src/engine/permissions/secret-names.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { ProposalRecord } from '../../../src/workflows/proposals/proposal.ts';
 import {
@@ -34,7 +34,7 @@ function wouldCreate({ progress, object, path }: ProposalRecord, typed: string):
   const { change, target, secret, where } = progress;
   const [asked, own] = [locateName(noFocus, typed), locateName(noFocus, target)];
   if (change !== 'new' || (asked.cluster ?? own.cluster) !== own.cluster) return false;
-  const nameable: Nameable = {
+  const nameable = {
     secret: { ...object, targetSecret: secret ?? object.name },
     mount: where?.slice(0, -`/${path}`.length) ?? '',
     paths: () => (path ? [path] : []),

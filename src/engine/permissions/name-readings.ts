@@ -7,7 +7,7 @@ import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { credentialsPath } from '../../core/ports/vault.ts';
 import { visibleNamespaces } from './permissions.ts';
 import { everySpelling, matchName, type Nameable, type NameMatch, type Order } from './secret-names.ts';
-import { nameableOf, pathsOf, secretsIn } from './visible-secrets.ts';
+import { nameableOf, secretsIn } from './visible-secrets.ts';
 
 type MountView = Parameters<typeof secretsIn>[0];
 
@@ -16,13 +16,8 @@ export interface NameReading {
   /** The full name, which a command of the requested form takes as it is. */
   readonly name: string;
   readonly kind: 'secret' | 'workload' | 'path';
-  readonly secrets: ReadonlySet<string>;
+  readonly secrets: readonly string[];
   /** Its paths with their mounts, and its database roles. */
-  readonly values: ReadonlySet<string>;
-}
-
-interface Match extends Pick<NameReading, 'name' | 'kind'> {
-  readonly secret: string;
   readonly values: readonly string[];
 }
 
@@ -31,9 +26,9 @@ interface Candidate extends Nameable {
   readonly view: MountView;
 }
 
-export type SecretMatch = NameMatch<Candidate>;
+type SecretMatch = NameMatch<Candidate>;
 
-export interface NameSearch {
+interface NameSearch {
   readonly cluster: ClusterName | undefined;
   readonly candidates: readonly Candidate[];
   readonly matches: readonly SecretMatch[];
@@ -79,8 +74,8 @@ export function readingsIn(search: NameSearch, form: NameForm): readonly NameRea
     ([fullName, same]): NameReading => ({
       name: qualifiedName({ cluster, name: fullName }),
       kind: kinds.find((kind) => same.some((each) => each.kind === kind)) ?? 'path',
-      secrets: new Set(same.map(({ secret }) => secret)),
-      values: new Set(same.flatMap(({ values }) => values)),
+      secrets: same.flatMap(({ secrets }) => secrets),
+      values: [...new Set(same.flatMap(({ values }) => values))],
     }),
   );
   return all.filter((each) => !all.some((other) => isPartOf(each, other)));
@@ -90,7 +85,7 @@ export function readingsIn(search: NameSearch, form: NameForm): readonly NameRea
  * A secret's name means its namesakes in all clusters. If the word only fits some of them, as the name of a workload may,
  * each of those is a reading too.
  */
-function withClusterChoices(search: NameSearch, form: NameForm): readonly Match[] {
+function withClusterChoices(search: NameSearch, form: NameForm): readonly NameReading[] {
   return search.matches.flatMap((match) => {
     const each = meaningOf(match, form);
     return each.kind === 'secret' && hasOtherNamesake(search, match)
@@ -115,21 +110,23 @@ const kinds = ['workload', 'secret', 'path'] as const;
 function isPartOf(part: NameReading, whole: NameReading): boolean {
   if (kinds.indexOf(part.kind) <= kinds.indexOf(whole.kind)) return false;
   const members = part.kind === 'path' ? 'values' : 'secrets';
-  return [...part[members]].every((each) => whole[members].has(each));
+  return part[members].every((each) => whole[members].includes(each));
 }
 
 /** Only a scope can be a workload. For any other form, a workload stands for each of its secrets. */
-function meaningOf({ of: { secret, mount }, path, workload }: SecretMatch, form: NameForm): Match {
+function meaningOf(
+  { of: { secret, mount, paths }, path, workload }: SecretMatch,
+  form: NameForm,
+): NameReading {
   const name = formatPlainName(secret);
   if (path !== undefined && form !== 'manifest') {
     const value = `${mount}/${path}`;
-    return { name: form === 'freeze' ? path : value, kind: 'path', secret: name, values: [value] };
+    return { name: form === 'freeze' ? path : value, kind: 'path', secrets: [name], values: [value] };
   }
-  const own: Match = { name, kind: 'secret', secret: name, values: valuesOf(mount, secret) };
+  const values = [
+    ...paths().map((each) => `${mount}/${each}`),
+    ...(secret.staticRoles ?? []).map(credentialsPath),
+  ];
+  const own: NameReading = { name, kind: 'secret', secrets: [name], values };
   return workload && form === 'scope' ? { ...own, name: formatPlainName(workload), kind: 'workload' } : own;
-}
-
-function valuesOf(mount: string, secret: SyncedSecret): readonly string[] {
-  const { staticRoles = [] } = secret;
-  return [...pathsOf(secret).map((path) => `${mount}/${path}`), ...staticRoles.map(credentialsPath)];
 }

@@ -14,7 +14,7 @@ export interface Nameable {
 }
 
 /** Names have no cluster. One with neither a path nor a workload means the whole secret. */
-export interface Name {
+interface Name {
   readonly text: string;
   readonly path?: VaultPath;
   readonly workload?: ObjectName;
@@ -42,7 +42,6 @@ const spellings = {
   'mount/path': ofPaths((mount) => `${mount}/`),
   'data/path': ofPaths(() => 'data/'),
   'mount/data/path': ofPaths((mount) => `${mount}/data/`),
-  'kind/name': ({ secret }) => [{ text: `externalsecret/${secret.name}` }],
   'kind/target': ({ secret }) => [{ text: `secret/${secret.targetSecret}` }],
   'kind/workload': ofWorkloads(({ kind, name }) => `${kind}/${name}`),
 } satisfies Record<string, (nameable: Nameable) => readonly Name[]>;
@@ -73,7 +72,7 @@ export const scopeSpellings: readonly Spelling[] = [
 /** For a word that a command doesn't know. Kinds come last, because a namespace or a mount can be called `secret`. */
 export const everySpelling: Order = [
   [...secretFirst.flat(), 'namespace/workload', 'workload', 'path', 'data/path', 'mount/data/path'],
-  ['kind/name', 'kind/target', 'kind/workload'],
+  ['kind/target', 'kind/workload'],
 ];
 
 export function spellNames(nameable: Nameable, wanted: readonly Spelling[]): readonly Name[] {

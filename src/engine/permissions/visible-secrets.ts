@@ -86,7 +86,6 @@ export function secretsIn(
 
 export function secretsVisibleTo(options: SecretsOptions): Secrets {
   const { actor, workloads, permissions } = options;
-  const visible = (): readonly SyncedSecret[] => findVisible(options);
   const identify: Secrets['identify'] = (target, permission, keys = []) => {
     const typed = locateName(noFocus, target);
     const found = findInClusters(options, target, permission);
@@ -105,8 +104,8 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
   return {
     all: (namespace) =>
       namespace === undefined
-        ? visible()
-        : visible().filter(
+        ? findVisible(options)
+        : findVisible(options).filter(
             (each) => each.namespace === namespace || locate(noFocus, each).namespace === namespace,
           ),
     identify,

@@ -61,7 +61,7 @@ function resolve(
   const { actor } = request;
   const typed = wordsIn(request).map(tidyName);
   for (const word of words.filter((each) => typed.includes(tidyName(each)))) {
-    if (resolved.includes(tidyName(word)) || isNamespace(home, actor, { words: [word], form })) continue;
+    if (resolved.includes(tidyName(word)) || isNamespace(home, actor, word, form)) continue;
     const candidates = fullNamesFor(home, request, word, { form, isAmbiguous }).toSorted();
     const [name, another] = candidates;
     if (name === undefined || candidates.includes(word)) continue;
@@ -108,7 +108,7 @@ function fullNamesFor(
 }
 
 /** A command that takes namespaces has understood such a word, whatever else it lacked. */
-function isNamespace(home: View, actor: Actor, { words: [word = ''], form }: UnknownNames): boolean {
+function isNamespace(home: View, actor: Actor, word: string, form: NameForm): boolean {
   if (form !== 'scope' && form !== 'freeze') return false;
   const all = unlessRefused(() => secretsEverywhere(home, actor)) ?? [];
   return all.some((each) => locate(noFocus, each).namespace === locateName(noFocus, word).name);

@@ -148,7 +148,7 @@ const podPollMs = 2_000;
 /** Checks that the workloads that weren't restarted work. A value is recorded as verified only after they have settled. */
 async function checkKeptWorkloads(context: StepContext<SyncState>): Promise<void> {
   const { clock, state } = context;
-  const { kept = [], versions, login, settleMs = 0, rolloutMs } = state;
+  const { kept = [], versions, login, settleMs, rolloutMs } = state;
   const limits = { settleSeconds: settleMs / 1000, rolloutSeconds: rolloutMs / 1000 };
   const mustSettle = versions.length > 0 || login !== undefined;
   let checked = kept;

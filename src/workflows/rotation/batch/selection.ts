@@ -107,7 +107,7 @@ export function findWiderReadings(
     ),
   );
   return readings.flatMap(({ name, values }) => {
-    const omitted = [...values].filter((each) => !covered.has(each));
+    const omitted = values.filter((each) => !covered.has(each));
     return omitted.length > 0 ? { name: name as FreezeScope, omitted } : [];
   });
 }

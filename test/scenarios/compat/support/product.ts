@@ -6,12 +6,14 @@ import { z } from 'zod';
 import { commands } from '../../../../commands/index.ts';
 import type { KubeObject } from '../../../../playground/kubernetes/api/kube-object.ts';
 import { operationKinds } from '../../../../src/app/assemble.ts';
+import { orphanedSecrets } from '../../../../src/changes/orphans/record.ts';
 import { PendingValues } from '../../../../src/changes/write/pending-values.ts';
 import type { Lease } from '../../../../src/core/ports/leases.ts';
 import { journals } from '../../../../src/engine/journal/entry.ts';
 import { type RecordKind, RecordStore } from '../../../../src/engine/records/records.ts';
 import { fromStored, storedNamesOf } from '../../../../src/engine/records/stored-names.ts';
 import { parseStored } from '../../../../src/engine/records/unknown-fields.ts';
+import { memberRecord } from '../../../../src/features/alerts/members/incidents.ts';
 import { referenceRecord } from '../../../../src/features/alerts/reference/incidents.ts';
 import { newInstallations } from '../../../../src/features/first-values/guards/rebuilt-vault.ts';
 import { lastReaders } from '../../../../src/features/unread-paths/last-readers.ts';
@@ -150,12 +152,14 @@ export function collectRecordFormats(): { formats: ReadonlyMap<string, RecordFor
   };
 }
 
-/** The records that only a scheduled rotation, a seal, a restart, a data loss, a stuck pod, an unapproved merge or a leak in Vault writes. A release has their schemas, but no sample. */
+/** The records that only a scheduled rotation, a seal, a restart, a data loss, a stuck pod, a new Raft member, a pruned ExternalSecret, an unapproved merge or a leak in Vault writes. A release has their schemas, but no sample. */
 export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
   return new Map([
     [dataConfirmation.name, formatOf(dataConfirmation)],
     [leakMemory.name, formatOf(leakMemory)],
     [lastReaders.name, formatOf(lastReaders)],
+    [memberRecord.name, formatOf(memberRecord)],
+    [orphanedSecrets.name, formatOf(orphanedSecrets)],
     [newInstallations.name, formatOf(newInstallations)],
     [monthlyThread.name, formatOf(monthlyThread)],
     [referenceRecord.name, formatOf(referenceRecord)],

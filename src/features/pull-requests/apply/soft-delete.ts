@@ -7,7 +7,7 @@ import type { Call } from '../../../core/async/call.ts';
 import { attempt } from '../../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { sentence } from '../../../core/cards/card.ts';
-import { locateName, noFocus } from '../../../core/names/locate.ts';
+import { locateName, qualifiedName } from '../../../core/names/locate.ts';
 import { formatObjectName, VaultPath } from '../../../core/names/names.ts';
 import { permitted } from '../../../core/permit.ts';
 import { viewField } from '../../../core/ports/fleet.ts';
@@ -92,9 +92,10 @@ async function findUseInCluster(
   if (!cluster.health().ready) return { code: 'cluster-unreachable' };
   const holders = await findOtherHolders({ ...context, call }, { secrets: [], paths: [path] });
   // The pull request warned of the workloads that its own ExternalSecret served, and was approved.
-  const removed = locateName(noFocus, context.state.progress.target).name;
+  const fullName = (name: string): string => qualifiedName(locateName(context.view, name));
+  const removed = fullName(context.state.progress.target);
   const others = holders.filter(
-    ({ reason }) => reason?.code !== 'secret-orphaned' || locateName(noFocus, reason.target).name !== removed,
+    ({ reason }) => reason?.code !== 'secret-orphaned' || fullName(reason.target) !== removed,
   );
   const readers = secretSync.possibleReadersOf(path);
   if (readers.length > 0)

@@ -154,6 +154,7 @@ describe('removing a secret', () => {
   test.each([
     ['media/plex', true],
     ['media/pruned', false],
+    ['staging:media/plex', false],
   ])('with an app that ExternalSecret %s left behind, the path is deleted: %s', async (target, expected) => {
     const harness = open();
     await harness.ask(ask);

@@ -27,7 +27,7 @@ interface Observed {
 /** How far the newest value has got. `unverified` means that nothing is known to be wrong. */
 type Delivery = 'failing' | 'warning' | 'being-checked' | 'awaiting-value' | 'unverified' | 'complete';
 
-/** What the colour and the title are about. */
+/** The most serious finding, which decides the card's colour and title. */
 type Concern =
   | { readonly is: 'urgent-work' | 'being-checked'; readonly item: WorkItem }
   | { readonly is: 'outage'; readonly outage: Outage }

@@ -51,7 +51,7 @@ type Spelling = keyof typeof spellings;
 /** The first step that has a match wins. The spellings within a step are equals. */
 export type Order = readonly (readonly Spelling[])[];
 
-/** What a command for a single secret takes before a certificate or a deleted secret of that name. */
+/** A command for a single secret tries these spellings before it looks for a certificate or a deleted secret. */
 export const secretFirst: Order = [
   ['namespace/name'],
   ['mount/path'],
@@ -60,7 +60,7 @@ export const secretFirst: Order = [
   ['target'],
 ];
 
-/** What a scope covers. It may be a pattern, so it needs full names. */
+/** A scope may be a pattern, so it is only matched against full names. */
 export const scopeSpellings: readonly Spelling[] = [
   'namespace',
   'namespace/name',

@@ -20,7 +20,7 @@ export interface Explanation {
  * only repeats the status. So the explanation may improve a message, but must not decide what the bot does.
  */
 export function explainSync(secret: SecretSummary, warning: Warning | undefined): Explanation | undefined {
-  // For any failed update but a template's, the warning goes on with the API server's error.
+  // If the API server refused the update, the warning also contains its error. So this exact text means a template.
   if (warning?.message === updateFailed && secret.templateTexts !== undefined)
     return { cause: 'template-failed', lacksValue: true };
   return explainFailure(warning?.message ?? '') ?? explainFailure(secret.ready.message);

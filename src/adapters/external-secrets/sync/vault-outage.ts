@@ -9,7 +9,7 @@ const polls = new WeakMap<Call, { readonly at: number; readonly nodes: Promise<r
 
 const maxAgeMs = 400;
 
-/** `vault-sealed` waits for a person. `vault-unreachable` may be a restart or an election, which ends by itself. */
+/** With `vault-sealed`, someone has to unseal Vault. `vault-unreachable` may be a brief restart or election. */
 export type VaultOutage = 'vault-sealed' | 'vault-unreachable';
 
 export async function findVaultOutage(

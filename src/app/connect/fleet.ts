@@ -2,7 +2,7 @@
 
 import type { VaultAdapter } from '../../adapters/clients/vault/connect.ts';
 import { DuplicateVaults } from '../../adapters/clients/vault/duplicate-vaults.ts';
-import type { MountPath } from '../../adapters/clients/vault/policy-check.ts';
+import type { PathsInUse } from '../../adapters/clients/vault/policy-check.ts';
 import { connectCluster, type KubernetesAdapter } from '../../adapters/cluster/connect.ts';
 import { DuplicateClusters } from '../../adapters/cluster/duplicates.ts';
 import { ClusterUsability } from '../../adapters/cluster/usability.ts';
@@ -85,24 +85,25 @@ export async function connectFleet(options: StartOptions): Promise<FleetConnecti
   };
 }
 
-/** Leaves out the clusters that aren't loaded. */
-function pathsInUse(
-  mounts: readonly FleetMount[],
-  clusterOf: FleetConnections['clusterOf'],
-): readonly MountPath[] {
-  return mounts.flatMap((mount) => {
-    const secrets = (mount.clusters.length === 0 ? [undefined] : mount.clusters)
-      .map((name) => clusterOf(name, mount))
-      .flatMap(({ cluster, secretSync }) => (cluster.health().ready ? secretSync.externalSecrets() : []));
+function pathsInUse(mounts: readonly FleetMount[], clusterOf: FleetConnections['clusterOf']): PathsInUse {
+  let isComplete = true;
+  const paths = mounts.flatMap((mount) => {
+    const all = (mount.clusters.length === 0 ? [undefined] : mount.clusters).map((name) =>
+      clusterOf(name, mount),
+    );
+    const loaded = all.filter(({ cluster }) => cluster.health().ready);
+    isComplete &&= loaded.length === all.length;
+    const secrets = loaded.flatMap(({ secretSync }) => secretSync.externalSecrets());
     return vaultReadsOf(secrets, new Set()).paths.map((path) => ({ mount: mount.mount, path }));
   });
+  return { paths, isComplete };
 }
 
 /** Creates one login for each Vault, and one adapter for each of its mounts. */
 function connectVaults(
   options: StartOptions,
   home: () => KubernetesAdapter,
-  pathsIn: (vault: string) => readonly MountPath[],
+  pathsIn: (vault: string) => PathsInUse,
 ) {
   const lock: ShortLock = (key, call, work) => shortLock(home().leases, options.clock)(key, call, work);
   const clusterTime = (): number => home().clock.now();

@@ -131,7 +131,8 @@ export function connectVault(options: VaultOptions): VaultAdapter {
     await detector.detect(address, call.signal);
     return response;
   };
-  const policy = new PolicyCheck({ pathsInUse: options.pathsInUse ?? (() => []), send, session, clock });
+  const { pathsInUse = () => ({ paths: [], isComplete: false }) } = options;
+  const policy = new PolicyCheck({ pathsInUse, send, session, clock });
   const serving = new ServingCheck({ address, namespace, transport, clock }, (signal) =>
     health.failsWrites(signal),
   );

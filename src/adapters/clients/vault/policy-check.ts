@@ -15,14 +15,20 @@ import { getMetadata } from './read.ts';
 import { CapabilitiesSelf } from './schemas.ts';
 import type { Session } from './session.ts';
 
-export interface MountPath {
+interface MountPath {
   readonly mount: VaultMount;
   readonly path: VaultPath;
 }
 
+/** The paths that ExternalSecrets read, in all of one Vault's mounts. */
+export interface PathsInUse {
+  readonly paths: readonly MountPath[];
+  /** False while a cluster isn't loaded. The policy may be meant for that cluster's paths. */
+  readonly isComplete: boolean;
+}
+
 export interface PolicyCheckOptions {
-  /** The paths that ExternalSecrets read, in all of this Vault's mounts. Empty while they are unknown. */
-  readonly pathsInUse: () => readonly MountPath[];
+  readonly pathsInUse: () => PathsInUse;
   readonly send: RequestAsBot;
   readonly session: Pick<Session, 'describe' | 'loggedInAt' | 'logInAgain'>;
   readonly clock: Clock;
@@ -76,13 +82,17 @@ export class PolicyCheck {
 
   async #check(): Promise<void> {
     const { pathsInUse, clock } = this.#options;
-    const paths = pathsInUse();
-    if (paths.length === 0) return;
+    const { paths, isComplete } = pathsInUse();
+    if (paths.length === 0) {
+      if (isComplete) this.#fault = undefined;
+      return;
+    }
     await withTimeout(clock, new AbortController().signal, timeoutMs, async (signal) => {
       try {
         await this.#refreshPolicies(signal);
         const isAllowed = await this.#allowsAny(paths, { signal, requestId: 'health' });
-        [this.#fault, this.#wasRefused] = [isAllowed ? undefined : this.#faultOf(paths), false];
+        if (isAllowed || isComplete)
+          [this.#fault, this.#wasRefused] = [isAllowed ? undefined : this.#faultOf(paths), false];
       } catch (error) {
         if (!signal.aborted && !isKnownError(error)) throw error;
       }

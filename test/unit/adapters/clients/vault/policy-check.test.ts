@@ -11,12 +11,14 @@ const onlyMedia = shipped.replaceAll(/(path "kv\/\w+)\/\*/g, '$1/media/*');
 /** The paths in `media` come after more paths than fit in one request. */
 const inUse = [...Array.from({ length: 250 }, (_, at) => `home/app-${at}`), 'media/jellyfin'];
 
-async function open(paths = inUse) {
-  const world = await openWorld({ vault: { pathsInUse: () => paths.map((path) => ({ mount, path })) } });
+async function open() {
+  const known = { paths: inUse.map((path) => ({ mount, path })), isComplete: true };
+  const world = await openWorld({ vault: { pathsInUse: () => known } });
   onTestFinished(() => world.close());
   const { standIn, adapter } = world;
   return {
     ...world,
+    known,
     fault: () => adapter.vault.fault(call, 0),
     async setPolicy(policy: string) {
       const { ok } = await fetch(`${standIn.url}/v1/sys/policies/acl/chatelaine`, {
@@ -54,10 +56,23 @@ test('a narrow policy that can’t list its capabilities is tested on a path tha
   expect(await fault()).toBeUndefined();
 });
 
-test('no policy is at fault while no path is in use', async () => {
-  const { fault, setPolicy } = await open([]);
+test('the fault ends when no path is in use any more', async () => {
+  const { fault, setPolicy, known } = await open();
   await setPolicy(withoutMount);
+  expect(await fault()).toBeDefined();
+  known.paths = [];
   expect(await fault()).toBeUndefined();
+});
+
+test('a cluster that isn’t loaded neither starts a fault nor ends one', async () => {
+  const { fault, setPolicy, known } = await open();
+  await setPolicy(withoutMount);
+  known.isComplete = false;
+  expect(await fault()).toBeUndefined();
+  known.isComplete = true;
+  expect(await fault()).toBeDefined();
+  Object.assign(known, { paths: [], isComplete: false });
+  expect(await fault()).toBeDefined();
 });
 
 test('a served read spares the request', async () => {

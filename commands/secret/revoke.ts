@@ -14,6 +14,7 @@ import {
 } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 import { findSecretToChange } from '../../src/keys/selection/choose-path.ts';
+import { lastOwnWrite, runUnlessChanged } from '../../src/workflows/rotation/late-request.ts';
 
 const schema = z.object({
   target: secretTarget(),
@@ -59,6 +60,13 @@ export const revoke = defineCommand({
     const state = await planRevocation(context, secret, { keys, confirm, force, regenerate });
     checkRevokePermission({ ...context, state });
     const lock = vaultLock(context.vault, state.path, `revoking the old credential of ${secret.name}`);
-    return { operationCard: await start(context, revocation, state, [lock]) };
+    return runUnlessChanged(context, {
+      is: 'revocation',
+      target: secret.name,
+      changedAt: () => lastOwnWrite(context, [state.path]),
+      run: async (check) => ({
+        operationCard: await start({ ...context, ...check }, revocation, state, [lock]),
+      }),
+    });
   },
 });

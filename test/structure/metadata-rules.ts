@@ -89,7 +89,6 @@ export const stillReadFacts: Readonly<Record<string, readonly string[]>> = {
   'commands/secret/leaked/reported.ts': ['latestLeakReport', 'reportedKeys'],
   'commands/secret/revoked/revoked.ts': ['withOldCredentials'],
   'src/features/pull-requests/apply/apply.ts': ['readVerifiedVersion'],
-  'src/workflows/rotation/leaks/record.ts': ['readValueRecords'],
   'src/changes/write/record.ts': ['findPendingKeys', 'findUnverifiedWrites'],
   // These work out what is left to deliver.
   'src/changes/operations/set/test-at-issuer.ts': ['readVerifiedVersion'],

@@ -358,6 +358,7 @@ export function shownText(card: Card): string {
   return renderCard(card, { colours: false, width: 100 })
     .replace(/ *\d+(?:\.\d+)? (?:ms|s)(?=   asked by|\.?$)/gm, ' TOOK')
     .replace(/--plan [0-9a-f]{12}/, '--plan ID')
+    .replace(/--before \S+\.\d{3}Z/, '--before TIME')
     .replace(/Request [0-9a-f]{8}/, 'Request ID')
     .replace(/\d+ days ago|\d+ h (?:\d+ min )?ago|\d+ min (?:\d+ s )?ago/g, 'AGO');
 }

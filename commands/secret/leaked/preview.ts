@@ -93,7 +93,8 @@ export function leakPreviewCard(
       ...(Math.max(free.length, held.length) > maxListed ? rotations.map(describeItem) : []),
     ],
     actions: [
-      ...(canRecord ? [confirmAction(state, label, before)] : []),
+      // The report is about the values of this moment, however much later the button is pressed.
+      ...(canRecord ? [confirmAction(state, label, state.since)] : []),
       ...widerScopeActions(plan, before),
       ...markVaultOnlyActions(plan, before),
     ],
@@ -152,6 +153,7 @@ const tasksByCause: Readonly<Record<ManualCause, string>> = {
   certificate: 'renew it with a new key',
   'in-vault': 'handle it directly in Vault',
   'unsupported-path': 'replace it directly in Vault, because Chatelaine doesn’t accept the name of its path',
+  replaced: 'already has a new value, so check its status',
   refused: 'can’t be rotated yet (see Details)',
 };
 

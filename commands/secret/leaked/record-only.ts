@@ -31,7 +31,11 @@ export async function recordOnly(context: CommandContext, plan: BatchPlan): Prom
   );
   if (steps.length > 0) context.reviewPlan([...noteSteps(state.scope, revocations), ...steps]);
   // Only the bot can store the leak of a role or an object.
-  const { unlisted, others } = await recordLeak(context, { ...plan, leakedRoles: [], leakedObjects: [] });
+  const { unlisted, others } = await recordLeak(
+    context,
+    { ...plan, leakedRoles: [], leakedObjects: [] },
+    false,
+  );
   const gaps = [
     ...(unlisted ? [`Couldn’t record ${unlisted.target}: ${unlisted.error}.`] : []),
     ...[...new Set([...leakedRoles, ...leakedObjects].map(({ target }) => target))].map(

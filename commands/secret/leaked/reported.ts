@@ -42,7 +42,7 @@ import {
   targetsByPath,
   targetsByRole,
 } from '../../../src/workflows/rotation/batch/selection.ts';
-import { type LeakScope, resolveLeakedKeys } from '../../../src/workflows/rotation/leaks/keys.ts';
+import { type LeakScope, listKeysOf, resolveLeakedKeys } from '../../../src/workflows/rotation/leaks/keys.ts';
 import { findOrphanedRoles } from '../../../src/workflows/rotation/leaks/orphaned-roles.ts';
 import { isObjectInScope } from '../../../src/workflows/rotation/leaks/scope.ts';
 import { nameLeakedObject } from '../../../src/workflows/todo/leaked-objects.ts';
@@ -155,8 +155,7 @@ async function findInPath(
   const open = openLeaksIn(memory, path);
   const current = previewHistory(stored, openLeaksPatch(stored, open));
   const readers = secretSync.readersOf(path).filter((each) => isNameOf(target, formatObjectName(each)));
-  const namedAmong = (all: readonly KeyName[]): LeakScope['keys'] =>
-    keys && resolveLeakedKeys(mount, { path, readers }, keys, all);
+  const namedAmong = await keysNamedBy(mount, { path, readers }, keys);
   const only = namedAmong(reportedKeys(current));
   const record = orphaned.find((each) => each.record.path === path)?.record;
   const leftover = record && findLeftoverReport(record, current);
@@ -194,6 +193,20 @@ async function findInPath(
       },
     },
   ];
+}
+
+/** A name means the key that it would mean in a report, even if that key hasn't been reported. */
+async function keysNamedBy(
+  mount: RequestContext,
+  place: Parameters<typeof resolveLeakedKeys>[1],
+  names: LeakScope['keys'],
+): Promise<(among: readonly KeyName[]) => LeakScope['keys']> {
+  if (names === undefined) return () => undefined;
+  const existing = (await listKeysOf(mount, place.path)) ?? [];
+  return (among) =>
+    resolveLeakedKeys(mount, place, names, [...new Set([...among, ...existing])]).filter((key) =>
+      among.includes(key),
+    );
 }
 
 function objectLeak(

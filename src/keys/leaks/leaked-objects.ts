@@ -24,6 +24,7 @@ const StoredLeak = z.strictObject({
     'unsupported-path',
     'unsupported-keys',
     'password-hash',
+    'unrecorded-keys',
   ]),
   /** The Certificate, Secret or ExternalSecret, such as `media/web`. It names its cluster if there are several. */
   target: z.string().max(400),

@@ -5,7 +5,7 @@ import type { CommandReply } from '../../core/cards/card.ts';
 import { type StartContext, start } from '../../engine/start.ts';
 import type { RotationRequest } from './kinds/definition.ts';
 import { kindFor, rotationLocks } from './kinds/kinds.ts';
-import { startUnlessRepeated } from './repeat.ts';
+import { runUnlessChanged } from './late-request.ts';
 
 /** Plans the rotation and runs it. If the rotation is refused, this throws before anything has changed. */
 export async function startRotation(
@@ -15,10 +15,12 @@ export async function startRotation(
   const kind = kindFor(request, context);
   const state = await kind.plan(context, { ...request, finishesLeak: true });
   const locks = rotationLocks(context.vault, request.secret.name, kind.locks(state));
-  return startUnlessRepeated(context, {
-    is: 'rotation',
+  return runUnlessChanged(context, {
+    is: request.isUndo === true ? 'undo' : 'rotation',
     target: request.secret.name,
-    changedAt: () => (request.isUndo === true ? undefined : kind.rotatedAt?.(context, state)),
-    start: (check) => start({ ...context, ...check }, kind.operation, state, locks),
+    changedAt: () => kind.rotatedAt?.(context, state),
+    run: async (check) => ({
+      operationCard: await start({ ...context, ...check }, kind.operation, state, locks),
+    }),
   });
 }

@@ -4,6 +4,7 @@ import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Text } from '../../core/cards/card.ts';
+import { listKeys } from '../../core/text.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import {
   type LeakedObject,
@@ -68,6 +69,7 @@ export function nameLeakedObject({ kind, target, role }: LeakedObjectName): stri
     'find-query': `the values that ${target} gets from dataFrom.find`,
     'unsupported-path': `the values that ${target} gets from paths with unsupported names`,
     'unsupported-keys': `the keys with unsupported names that ${target} gets from the path ${role}`,
+    'unrecorded-keys': `the values that ${target} gets from the path ${role}`,
     'password-hash': `the password hash ${role} in ${target}`,
   };
   return names[kind];
@@ -90,5 +92,7 @@ export function describeLeakedObject(object: LeakedObject): Text {
       botCommand('secret rotate', { target, properties: role === undefined ? [] : [role] }),
       ', and ask a Vault admin to revoke the old lease.',
     ];
+  if (kind === 'unrecorded-keys')
+    return `${leaked}${object.keys ? ` (${listKeys(object.keys)})` : ''}, then confirm that you have. The path’s metadata has no room to track each key.`;
   return `${leaked}, then restart its workloads.`;
 }

@@ -10,7 +10,7 @@ import type { ResultFacts } from '../../../core/result/schema.ts';
 import { defineOperation, type RequestContext, type StepContext } from '../../../engine/operation.ts';
 import { stepObject } from '../../../engine/plan-steps.ts';
 import { start } from '../../../engine/start.ts';
-import { startUnlessRepeated } from '../../../workflows/rotation/repeat.ts';
+import { runUnlessChanged } from '../../../workflows/rotation/late-request.ts';
 import type { RenewalOptions } from '../../../workflows/rotation/rotate-target.ts';
 import { renewCard } from './cards.ts';
 import { planRenewal } from './plan.ts';
@@ -33,12 +33,12 @@ export async function renewCertificate(
   }
   const state = await planRenewal(context, certificate, reason);
   const lock = { key: `certificate/${name}`, what: `renewing certificate ${name}` };
-  return startUnlessRepeated(context, {
+  return runUnlessChanged(context, {
     is: 'rotation',
     target: name,
     changedAt: async () =>
       Date.parse((await context.certificates.lastRequest(certificate, context.call))?.requestedAt ?? ''),
-    start: (check) => start({ ...context, ...check }, renew, state, [lock]),
+    run: async (check) => ({ operationCard: await start({ ...context, ...check }, renew, state, [lock]) }),
   });
 }
 

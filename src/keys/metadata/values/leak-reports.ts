@@ -2,6 +2,7 @@
 
 import type { KeyName } from '../../../core/names/names.ts';
 import type { MetadataPatch } from '../../../core/ports/vault.ts';
+import { readChanges, versionsThatChanged } from '../changes.ts';
 import { decodedOnce } from '../decoded-once.ts';
 import {
   clearedKeysPatch,
@@ -11,6 +12,7 @@ import {
 } from '../leaked-versions.ts';
 import {
   isInVersion,
+  mayBeInVersion,
   readValueRecords,
   type ValueRecord,
   type Versioned,
@@ -37,6 +39,35 @@ export function leakReportPatch(
       : { ...record, firstLeaked: old.firstLeaked ?? old.leaked };
   });
   return { ...valueRecordsPatch(metadata, records), ...leakedVersionsPatch(metadata, only) };
+}
+
+/** A value that was current at the time of a report, and that the bot has replaced since. */
+export interface ReplacedValue {
+  readonly key: KeyName;
+  readonly replacedIn: number;
+}
+
+/** Marks these values instead of the current ones. It marks no version. */
+export function replacedLeakPatch(
+  metadata: Versioned,
+  values: readonly ReplacedValue[],
+  at: string,
+): MetadataPatch {
+  const records = values.reduce((all, { key, replacedIn }): readonly ValueRecord[] => {
+    const last = replacedIn - 1;
+    const own = all.filter((each) => each.key === key);
+    const known = own.find((each) => mayBeInVersion(each, last));
+    const revoke = readChanges(metadata).get(replacedIn)?.action === 'rotate' ? 'no' : undefined;
+    if (known !== undefined)
+      return all.map((each) => (each === known ? { ...each, leaked: each.leaked ?? at } : each));
+    const earlier = [...versionsThatChanged(metadata, key), ...own.map((each) => each.last + 1)];
+    const first = Math.max(1, ...earlier.filter((version) => version <= last));
+    return [...all, { key, first, last, earlier: [], replacedIn, leaked: at, revoke }];
+  }, readValueRecords(metadata));
+  return valueRecordsPatch(
+    metadata,
+    records.toSorted((a, b) => a.last - b.last),
+  );
 }
 
 export interface LeakReport {

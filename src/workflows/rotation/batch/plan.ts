@@ -34,6 +34,7 @@ import {
   planItem,
   waitingItem,
 } from './item.ts';
+import { planLateKeys, planLateRole } from './late-items.ts';
 import {
   explainFailure,
   stepForAnswer,
@@ -297,6 +298,8 @@ async function planRole(
 ): Promise<ItemPlan> {
   try {
     if (since !== undefined && (await isPasswordReplaced(context, role, since))) return { left: [] };
+    const late = await planLateRole(context, { role, target });
+    if (late !== undefined) return { left: late };
     // Throws if the rotation would be refused.
     const { kind, state } = await planItem(context, { role, target }, options);
     const work = { kind: kind.operation.kind, state };
@@ -393,6 +396,8 @@ async function planKeys(
   const { isLeak, before: since } = request;
   const { target, properties: keys } = item;
   if (since !== undefined && isReplaced(context, metadata, item, { since, isLeak })) return { left: [] };
+  const late = planLateKeys(context, metadata, item, isLeak);
+  if (late !== undefined) return { left: late };
   const { work, refusal } = await planOrExplain(context, item, request);
   if (refusal !== undefined) return { left: [{ cause: 'refused', what: target, next: refusal }] };
   const isRetry = since !== undefined && isWrittenSince(metadata, since);
@@ -426,9 +431,8 @@ async function planOrExplain(
 }
 
 /** Returns the time after which a rotation makes another one unnecessary. */
-function startOf({ before, isLeak }: BatchRequest, { askedAt, clock }: RequestContext): string {
-  // A key that was rotated while the request was being saved isn't rotated again, unless it has leaked.
-  const now = isLeak || askedAt === undefined ? clock.now() : askedAt;
+function startOf({ before }: BatchRequest, { askedAt, clock }: RequestContext): string {
+  const now = askedAt ?? clock.now();
   // A leak that was recorded with a future date would hide the next report for the same key.
   return before !== undefined && Date.parse(before) < now ? before : new Date(now).toISOString();
 }

@@ -189,7 +189,7 @@ export async function limitToKeys(
 }
 
 /** Undefined if the bot may not list them. The plan then says so. */
-async function listKeysOf(
+export async function listKeysOf(
   { vault, call }: RequestContext,
   path: VaultPath,
 ): Promise<readonly KeyName[] | undefined> {

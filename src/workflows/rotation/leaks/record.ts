@@ -1,7 +1,6 @@
 /** Puts the leaked values on the to-do list, so that they stay there if the batch doesn't replace them. */
 
 import { type OtherHolder, unverifiableHolder } from '../../../changes/delivery/state.ts';
-import { isReadable } from '../../../changes/lost/find.ts';
 import { attempt, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import { mapConcurrently } from '../../../core/async/map-concurrently.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
@@ -9,7 +8,7 @@ import { errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import { closeSurvey } from '../../../core/evidence.ts';
 import { type KeyName, namespaceOf } from '../../../core/names/names.ts';
 import { otherVaultName, type ViewName } from '../../../core/ports/fleet.ts';
-import { credentialsPath, type MetadataPatch, type SecretMetadata } from '../../../core/ports/vault.ts';
+import { credentialsPath } from '../../../core/ports/vault.ts';
 import { listKeys } from '../../../core/text.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import type { Context } from '../../../engine/operation.ts';
@@ -29,15 +28,12 @@ import {
   LeakedObjects,
 } from '../../../keys/leaks/leaked-objects.ts';
 import { leakedPathsOf } from '../../../keys/leaks/leaked-paths.ts';
-import { type Dated, isRotatedSince } from '../../../keys/metadata/dates.ts';
+import type { Dated } from '../../../keys/metadata/dates.ts';
 import { secretKeysAmong } from '../../../keys/metadata/locations.ts';
-import { leakReportPatch } from '../../../keys/metadata/values/leak-reports.ts';
-import { readValueRecords } from '../../../keys/metadata/values/records.ts';
-import { unlistedLeakPatch } from '../../../keys/metadata/values/unlisted-leak.ts';
 import { existingKeys } from '../../../keys/selection/existing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { isReported } from '../../../keys/state/leaks-in-use.ts';
-import { isWrittenSince } from '../batch/item.ts';
+import { leakPatch } from '../../../keys/state/reported-values.ts';
 import {
   type BatchPlan,
   type BatchState,
@@ -83,8 +79,15 @@ function assertMayReport(context: Context, leaked: LeakedRole | LeakedObjectName
     });
 }
 
-/** Safe to repeat. A failure is only returned, because the rotations must go on. */
-export async function recordLeak(context: RecordContext, plan: BatchPlan): Promise<Outcome> {
+/**
+ * Safe to repeat. A failure is only returned, because the rotations must go on. `keepsRecords` is false without the bot,
+ * where only Vault's metadata lasts.
+ */
+export async function recordLeak(
+  context: RecordContext,
+  plan: BatchPlan,
+  keepsRecords = true,
+): Promise<Outcome> {
   const { actor, call, records } = context;
   const { since, scope, keys } = plan.state;
   const report = { reportedAt: since, scopes: scope.split(', '), by: actor };
@@ -111,8 +114,14 @@ export async function recordLeak(context: RecordContext, plan: BatchPlan): Promi
     const paths = leakedPathsOf(own, records);
     if (!memories.has(own.vault.identity)) memories.set(own.vault.identity, paths.readMemory(call));
     const memory = await memories.get(own.vault.identity);
-    for (const update of await recordPath(own, leaked, since, { only, memory, addGap }))
-      reported.push({ view, update });
+    const updates = await recordPath(own, leaked, since, { only, memory, addGap }).catch(
+      async (error: unknown) => {
+        if (!keepsRecords || !isKnownError(error, 'limit-reached')) throw error;
+        await recordObject({ kind: 'unrecorded-keys', target, role: path, path });
+        return [];
+      },
+    );
+    for (const update of updates) reported.push({ view, update });
     reported.push({
       view,
       update: await patiently(() => paths.track({ path, target, by: actor }, memory, own)),
@@ -302,23 +311,4 @@ async function formerKeysOrGap(
       addGap(unverifiableHolder({ kind: '', name: `Keys that were removed from ${target}`, reason }));
     return [];
   });
-}
-
-function leakPatch(
-  metadata: SecretMetadata,
-  names: readonly KeyName[],
-  since: string,
-  only: readonly KeyName[] | undefined,
-): MetadataPatch {
-  // A batch that continues an earlier one must not mark the replacements as leaked.
-  const recorded = readValueRecords(metadata).filter(
-    ({ leaked = '' }) => Date.parse(leaked) >= Date.parse(since),
-  );
-  const keys = secretKeysAmong(metadata, names)
-    .filter((key) => !recorded.some((each) => each.key === key))
-    .filter((key) => !(isWrittenSince(metadata, since) && isRotatedSince(metadata, key, since)));
-  const unlisted = only === undefined && !isReadable(metadata) ? unlistedLeakPatch(metadata, since) : {};
-  return keys.length + Object.keys(unlisted).length === 0
-    ? {}
-    : { ...leakReportPatch(metadata, keys, since, only && keys), ...unlisted };
 }

@@ -8,10 +8,12 @@ import { start } from '../../../engine/start.ts';
 import { isCausedBy } from '../../../keys/refusals/refusal.ts';
 import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
 import { kindNamed } from '../kinds/kinds.ts';
-import { startUnlessRepeated } from '../repeat.ts';
+import { lastOwnWrite, runUnlessChanged } from '../late-request.ts';
 import { planStage, stageLocks } from './plan.ts';
 import { staged } from './staged.ts';
 import { type StagedRequest, type StageWork, stateOfWork } from './state.ts';
+
+const changes = { rotate: 'rotation', sync: 'sync' } as const;
 
 export interface StagedContext extends RequestContext {
   inView(view: ViewName): RequestContext;
@@ -65,11 +67,16 @@ export async function startStaged(
     plans[index] ? { ...plans[index], target, view } : [],
   );
   const locks = stageLocks(context.vault, first.target, work);
-  return startUnlessRepeated(context, {
-    is: 'rotation',
+  return runUnlessChanged(context, {
+    is: changes[request.action],
     target: first.name,
-    changedAt: () => kindNamed(work.kind)?.rotatedAt?.(context, stateOfWork(work)),
-    start: (check) => start({ ...context, ...check, outline: { parts } }, staged, state, locks),
+    changedAt: () =>
+      request.action === 'sync'
+        ? lastOwnWrite(context, context.secrets.find(first.target, 'sync').paths)
+        : kindNamed(work.kind)?.rotatedAt?.(context, stateOfWork(work)),
+    run: async (check) => ({
+      operationCard: await start({ ...context, ...check, outline: { parts } }, staged, state, locks),
+    }),
   });
 }
 

@@ -59,7 +59,7 @@ describe('secret leaked', () => {
         Never rotate a value that the app uses to encrypt data, or that it only reads during setup. The app’s data could become unreadable.
         Chatelaine doesn’t know the current format of api-key in media/jellyfin, so it will generate: password, 32 characters, alphanumeric (190 bits). If an app needs another format, rotate its key separately with --kind.
         Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses. An old value was only tested if its key has a login check or an issuer. Sessions and tokens that were made with it may still work.
-        Rotate 1 value: /secret leaked home media/jellyfin --confirm --reason "\\"a lost laptop\\"" --plan ID
+        Rotate 1 value: /secret leaked home media/jellyfin --before TIME --confirm --reason "\\"a lost laptop\\"" --plan ID
         Mark unconfirmed values as Vault-only: /secret leaked home media/jellyfin --location vault-only --reason "\\"a lost laptop\\""
         Request ID
       "
@@ -476,6 +476,8 @@ describe('secret leaked', () => {
       'secret',
       'leaked',
       'media/jellyfin',
+      '--before',
+      expect.stringMatching(/Z$/),
       '--confirm',
       '--reason',
       request.rawArgs.reason,
@@ -589,4 +591,12 @@ describe('a plan that has changed since its preview', () => {
   ])('records nothing for %s', async (_, change) => {
     expect((await afterFreeze(change)).todo).not.toContain('jellyfin');
   });
+});
+
+test('the preview of a bulk rotation names a freeze that will stop it', async () => {
+  const harness = openHarness();
+  await harness.ask('secret freeze media --reason maintenance');
+  expect(shownText(await harness.ask('secret rotate media/*')).replace(/\s+/g, ' ')).toMatch(
+    /will skip media\/jellyfin.*have been frozen by @robin.*maintenance/,
+  );
 });

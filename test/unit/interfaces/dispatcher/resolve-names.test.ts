@@ -398,6 +398,18 @@ describe('a key’s name in the Secret', () => {
     expect(shown).not.toContain('“other” in');
   });
 
+  test('withdraws no other key’s report if Vault has a key of that name too', async () => {
+    const harness = withRenamedKey();
+    harness.vault.put(
+      'plex',
+      { claim: canary, other: canary, PLEX_CLAIM: canary },
+      { 'chatelaine-locations': 'claim=external' },
+    );
+    await harness.ask('secret leaked media/plex claim --confirm');
+    const card = await harness.ask('secret leaked media/plex PLEX_CLAIM --withdraw --confirm');
+    expect(shownText(card)).toMatch(/no leak that you may withdraw/i);
+  });
+
   test('records and withdraws the leak of the key in Vault', async () => {
     const harness = withRenamedKey();
     await harness.ask('secret policy media/plex claim --location external');

@@ -142,9 +142,8 @@ describe('a vendor’s token', () => {
 
   test('is replaced even if the metadata is full, and the card says what wasn’t recorded', async () => {
     const harness = open(Object.fromEntries(Array.from({ length: 54 }, (_, at) => [`theirs-${at}`, 'x'])));
-    expect(await said(harness, `secret leaked ${target} --confirm`)).toContain(
-      `Couldn’t add ${target} to the to-do list`,
-    );
+    await harness.ask(`secret leaked ${target} --confirm`);
+    expect(await said(harness, 'secret todo')).toContain('after a leak');
     const text = shownText(await set(harness, '--expires 90d'));
     expect(text).toMatch(/✓.*weren’t recorded, because the secret’s custom metadata in Vault is full/s);
     expect(text).not.toContain('expires on');

@@ -252,7 +252,7 @@ describe('a vendor’s key that was replaced before the report', () => {
 
   test('isn’t called recorded if --before leaves nothing to record', async () => {
     const harness = await replaced();
-    const before = new Date(Date.now() - 3_600_000).toISOString();
+    const before = new Date(Date.now() - 86_400_000).toISOString();
     const result = shownText(await harness.ask(`secret leaked ${path} token --before ${before} --confirm`));
     expect(result).toContain('Couldn’t add shop/web to the to-do list');
   });

@@ -68,17 +68,31 @@ test('a certificate isn’t renewed again if it was requested after the command 
 });
 
 test.each([
-  ['a bulk rotation skips', 'secret rotate media/jelly* --confirm', 0],
-  ['a leak replaces', 'secret leaked media/jellyfin api-key --confirm', 1],
-])('%s a key that was rotated after the request arrived', async (_what, line, versions) => {
+  ['rotate media/jelly* --confirm', 'rotate media/jellyfin', 'isn’t rotated again'],
+  ['leaked media/jellyfin api-key --confirm', 'rotate media/jellyfin', 'isn’t rotated again'],
+  ['leaked media/jellyfin --confirm', 'leaked media/jellyfin --confirm', 'isn’t rotated again'],
+  ['leaked home/wiki --confirm', 'rotate home/wiki', 'isn’t rotated again'],
+  ['set media/jellyfin api-key', 'rotate media/jellyfin', 'was not set again'],
+  ['sync media/jellyfin --restart', 'rotate media/jellyfin', 'was not synced again'],
+  ['undo home/wallabag --overlap', 'rotate home/wallabag', 'Nothing more was undone'],
+])('a late “%s” changes no value after “%s”, and says so', async (line, between, says) => {
   const harness = open();
-  const version = () => harness.vault.store.entry('media/jellyfin').current;
-  const run = arrive(harness, line);
-  await harness.ask('secret rotate media/jellyfin');
-  const before = version();
+  const written = () => [harness.vault.store.entry('media/jellyfin').current, changesOf(harness)[1]];
+  const run = arrive(harness, `secret ${line}`);
+  await harness.ask(`secret ${between}`);
+  const before = written();
   const card = await run();
-  expect(version() - before, shownText(card)).toBe(versions);
-  expect(card.state).not.toBe('failure');
+  expect(shownText(card).replace(/\s+/g, ' ')).toContain(says);
+  expect(written()).toEqual(before);
+});
+
+test('a late undo without the worker shows no command', async () => {
+  const harness = openHarness();
+  const custom = { 'chatelaine-locations': 'api-key=vault-only', 'chatelaine-proven': 'v7' };
+  harness.vault.put('media/jellyfin', { 'api-key': canary }, custom);
+  const run = arrive(harness, 'secret undo media/jellyfin');
+  await harness.ask('secret rotate media/jellyfin api-key');
+  expect((await run()).title).toBe('Nothing more was undone in media/jellyfin');
 });
 
 test('an undo that was saved late doesn’t undo its retyped copy', async () => {

@@ -70,6 +70,11 @@ export function describeAge(milliseconds: number): string {
   return count(Math.floor(minutes / (24 * 60)), 'day');
 }
 
+/** Rewrites the ISO 8601 times in a text as `2027-03-01 10:00 UTC`, for a place that can't show the reader's local time. */
+export function withReadableTimes(text: string): string {
+  return text.replace(/\b(\d{4}-\d\d-\d\d)T(\d\d:\d\d)(?::\d\d(?:\.\d{1,9})?)?Z/g, '$1 $2 UTC');
+}
+
 /** Counts whole days. A time in the future, from a clock that is ahead, gives 0. */
 export function daysSince(time: string, now: number): number {
   return Math.max(0, Math.floor((now - Date.parse(time)) / dayMs));

@@ -9,7 +9,7 @@ import type { Clock } from '../core/clock.ts';
 import { describeUnknown, isTransient } from '../core/errors.ts';
 import type { Log, LogFields } from '../core/log.ts';
 import { type OperationSurface, outsideRoutineThread } from '../core/ports/surface.ts';
-import { withRequestNotes } from '../core/request-notes.ts';
+import { notesForResult, type StoredNote, withRequestNotes } from '../core/request-notes.ts';
 import { type JournalEntry, readJournalState } from './journal/entry.ts';
 import type { Journal } from './journal/journal.ts';
 import type { AutomaticRollback, Operation, OperationStatus, View } from './operation.ts';
@@ -52,6 +52,15 @@ const longCardSteps = 50;
 /** The pause grows with the card, so that updates take the same share of the CPU in a batch of any size. */
 function pauseAfter({ steps = [] }: Card): number {
   return steps.length > longCardSteps ? Math.max(1_000, steps.length * 5) : 0;
+}
+
+function notesOf(
+  operation: Operation,
+  { notes = [] }: JournalEntry,
+  state: State,
+  card: Card,
+): readonly StoredNote[] {
+  return notesForResult(notes, operation.livePaths?.(state) ?? (card.state === 'success' ? 'all' : []));
 }
 
 export class RunMessage {
@@ -264,10 +273,11 @@ export class RunMessage {
     const own = operation.card(state, status);
     const explained =
       status.phase === 'ended' && this.#options.rollback?.explainOn(own, operation.kind, state);
+    const notes = notesOf(operation, entry, state, own);
     const card = {
       askedBy: entry.actor,
       requestId: entry.requestId,
-      ...withRequestNotes(explained || own, entry.notes),
+      ...withRequestNotes(explained || own, notes),
     };
     if (operation.spansMounts === true) return card;
     return cardInView(this.#options.fleet, entry.view, card, fault?.code);

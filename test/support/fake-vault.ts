@@ -195,7 +195,7 @@ export class FakeVault implements Vault {
     const { versions, current } = this.#at('keys', path);
     return Object.keys(versions.get(current)?.data ?? {})
       .toSorted()
-      .map((name) => KeyName.parse(name));
+      .flatMap((name) => KeyName.safeParse(name).data ?? []);
   }
 
   async versionKeys(path: VaultPath, version: number | 'current') {

@@ -1,6 +1,13 @@
 /** Checks what the scope of a new freeze covers, so that a mistyped scope isn't reported as frozen. */
 
-import { amendError, errorBeforeChange, isKnownError, type UnknownNames } from '../../../src/core/errors.ts';
+import { say, suggest } from '../../../src/core/cards/message.ts';
+import {
+  adviceOf,
+  amendError,
+  errorBeforeChange,
+  isKnownError,
+  type UnknownNames,
+} from '../../../src/core/errors.ts';
 import { formatObjectName } from '../../../src/core/names/names.ts';
 import { count, plural } from '../../../src/core/text.ts';
 import type { View } from '../../../src/engine/operation.ts';
@@ -8,7 +15,7 @@ import {
   appliesInCluster,
   blocks,
   everything,
-  type FreezeScope,
+  FreezeScope,
   scopeParts,
 } from '../../../src/engine/permissions/freeze-scope.ts';
 import { mountViews } from '../../../src/engine/views.ts';
@@ -33,6 +40,35 @@ export function requireForScope(
     permissions.requireForFreeze(actor, permission, scope);
   } catch (error) {
     throw isKnownError(error) ? amendError(error, { unknownNames: unknownScope(typed) }) : error;
+  }
+}
+
+/** Like `requireForScope`. If the user may only freeze the whole namespace, the refusal offers that. */
+export function requireToFreeze(
+  context: CommandContext,
+  scope: FreezeScope,
+  typed: FreezeScope | undefined,
+  flags: { readonly reason: string; readonly for: string | undefined },
+): void {
+  try {
+    requireForScope(context, 'freeze', scope, typed);
+  } catch (error) {
+    const wider = FreezeScope.safeParse(scope.split('/')[0]).data;
+    if (!isKnownError(error) || wider === undefined || !mayFreeze(context, wider)) throw error;
+    const command = suggest('secret freeze', { scope: wider, ...flags });
+    throw amendError(error, {
+      next: say`You may freeze all of ${wider} instead: ${command}. ${adviceOf(error)}`,
+    });
+  }
+}
+
+function mayFreeze({ permissions, actor }: CommandContext, scope: FreezeScope): boolean {
+  try {
+    permissions.requireForFreeze(actor, 'freeze', scope);
+    return true;
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    return false;
   }
 }
 

@@ -21,7 +21,7 @@ import {
   uncheckedCard,
   unreadableCard,
 } from './cards.ts';
-import { assertKnownCluster, coveredBy, requireForScope, unknownScope } from './coverage.ts';
+import { assertKnownCluster, coveredBy, requireToFreeze, unknownScope } from './coverage.ts';
 
 const schema = z.object({
   scope: FreezeScope.optional().meta({
@@ -71,7 +71,7 @@ export const freeze = defineCommand({
   async handler(context, { scope: typedScope, cluster, reason, for: length }) {
     const { actor, freezes, clock, call } = context;
     const scope = parseScope(typedScope, cluster);
-    requireForScope(context, 'freeze', scope, typedScope);
+    requireToFreeze(context, scope, typedScope, { reason, for: length });
     assertKnownCluster(scope, context);
     const { id, name, surface } = actor;
     const since = new Date(clock.now()).toISOString();

@@ -15,7 +15,7 @@ import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Action, Card, Field, Text } from '../../../src/core/cards/card.ts';
 import type { Section } from '../../../src/core/cards/sections.ts';
 import { closestMatch } from '../../../src/core/closest-match.ts';
-import { formatObjectName, KeyName } from '../../../src/core/names/names.ts';
+import { formatObjectName } from '../../../src/core/names/names.ts';
 import { staleCacheLines, staleCacheLinesBesideHolders } from '../../../src/core/ports/cluster.ts';
 import type { SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { count, listInProse, listKeys, nameOrCount, plural } from '../../../src/core/text.ts';
@@ -97,7 +97,7 @@ function similarLines(
   { missing, topKeys = [] }: PathStatus,
 ): readonly Text[] {
   const named = new Set<string | undefined>([...reads.map(({ property }) => property), ...templateInputs]);
-  const unnamed = topKeys.filter((key) => !named.has(key) && KeyName.safeParse(key).success);
+  const unnamed = topKeys.filter((key) => !named.has(key));
   return missing
     .flatMap((key) => {
       const existing = closestMatch(key, unnamed);

@@ -1,5 +1,6 @@
 /** Writes the values that a person has submitted on the one-time page. */
 
+import type { FinalState } from '../../engine/operation.ts';
 import { secretsIn } from '../../engine/permissions/visible-secrets.ts';
 import type { StartContext } from '../../engine/start.ts';
 import { type EnteredValues, type ValueHandler, writeOperationId } from '../../keys/values/request.ts';
@@ -37,9 +38,13 @@ export function handlePage(
           ? writtenOutcome(write.writtenTitle, answered)
           : outcomeOfWrite(result, answered),
       );
+    let final: FinalState | undefined;
+    const onFinalState = (state: FinalState): void => {
+      final = state;
+    };
     const ended = write
-      .start({ ...context, requestId, replyTo, operationId, answers: request.answers }, [])
-      .then((card) => outcomeOfCard(card, answered), refusedOutcome)
+      .start({ ...context, requestId, replyTo, operationId, answers: request.answers, onFinalState }, [])
+      .then((card) => outcomeOfCard(card, answered, final?.fault), refusedOutcome)
       .finally(() => pendingValues.drop(operationId));
     return Promise.race([written, ended]);
   };

@@ -7,6 +7,7 @@ import { formatObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { KeysAt, SyncedSecret, VaultWrite } from '../../core/ports/secret-sync.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
+import { hasNeverSynced } from '../../keys/selection/missing.ts';
 import { findLeaksInUse } from '../../keys/state/leaks-in-use.ts';
 import { setupOf } from '../../keys/state/read.ts';
 import { isWithinKeys } from '../../keys/state/read-replacements.ts';
@@ -139,6 +140,7 @@ export function editedReadersOf(
 ): readonly SyncedSecret[] {
   return secretSync
     .readersOf(path)
+    .filter((each) => !hasNeverSynced(each))
     .filter(({ editedAt = 0, syncsSince = 0 }) => editedAt > syncsSince + roundingMs);
 }
 

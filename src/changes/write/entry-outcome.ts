@@ -2,7 +2,8 @@
 
 import { type Card, plainText, textWithCommands } from '../../core/cards/card.ts';
 import { commandExample } from '../../core/cards/message.ts';
-import { type ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { type ChatelaineError, isKnownError, transientCodes } from '../../core/errors.ts';
+import { plural } from '../../core/text.ts';
 import type { ValueOutcome, ValueRequest } from '../../keys/values/request.ts';
 import type { WriteResult } from './pending-values.ts';
 
@@ -20,13 +21,22 @@ export function outcomeOfWrite(result: WriteResult, answered: AnsweredRequest): 
   if (result.state === 'refused') return refusedOutcome(result.fault);
   return result.state === 'unknown'
     ? unknownOutcome(answered)
-    : writtenOutcome(`${answered.subject} was written as v${result.version}`, answered);
+    : writtenOutcome(`${wasOrWere(answered)} written as v${result.version}`, answered);
 }
 
 /** The page's outcome if the operation ended without a write, or runs in another bot pod. */
-export function outcomeOfCard(card: Card | undefined, answered: AnsweredRequest): ValueOutcome {
+export function outcomeOfCard(
+  card: Card | undefined,
+  answered: AnsweredRequest,
+  fault?: { readonly code: string },
+): ValueOutcome {
   if (card?.state !== 'failure') return unknownOutcome(answered);
-  return { state: 'refused', title: plainText(card.title), lines: (card.lines ?? []).map(textWithCommands) };
+  return {
+    state: 'refused',
+    title: plainText(card.title),
+    lines: (card.lines ?? []).map(textWithCommands),
+    canRetry: fault !== undefined && mayPass(fault),
+  };
 }
 
 export function writtenOutcome(title: string, { request }: AnsweredRequest): ValueOutcome {
@@ -34,10 +44,15 @@ export function writtenOutcome(title: string, { request }: AnsweredRequest): Val
   return { state: 'written', title, lines };
 }
 
-function unknownOutcome({ subject, target, request }: AnsweredRequest): ValueOutcome {
+function wasOrWere({ subject, request }: AnsweredRequest): string {
+  return `${subject} ${plural(request.fields.length, 'was', 'were')}`;
+}
+
+function unknownOutcome(answered: AnsweredRequest): ValueOutcome {
+  const { target, request } = answered;
   return {
     state: 'unknown',
-    title: `Can’t tell yet whether ${subject} was written`,
+    title: `Can’t tell yet whether ${wasOrWere(answered)} written`,
     lines: [
       followUpLine(request),
       `If no result appears, run ${commandExample('secret status', { target })}.`,
@@ -55,5 +70,16 @@ function followUpLine({ replyTo }: ValueRequest): string {
 export function refusedOutcome(error: unknown): ValueOutcome {
   if (!isKnownError(error)) throw error;
   const { problem, state, next }: ChatelaineError = error;
-  return { state: 'refused', title: `Not written: ${problem}`, lines: [state, next] };
+  return {
+    state: 'refused',
+    title: `Not written: ${problem}`,
+    lines: [state, next],
+    canRetry: mayPass(error),
+  };
+}
+
+const passingCodes: readonly string[] = [...transientCodes, 'vault-login', 'already-at-work', 'frozen'];
+
+function mayPass({ code }: { readonly code: string }): boolean {
+  return passingCodes.includes(code);
 }

@@ -93,6 +93,8 @@ export const versionFields = {
   createsNoKey: z.literal(true).optional(),
   /** Set if the write creates some of its keys, and replaces the others. */
   replacesSomeKeys: z.literal(true).optional(),
+  /** Set if an app failed with this version, and a later one has been verified since. */
+  replacedBy: z.strictObject({ version: z.int(), isUndo: z.boolean() }).optional(),
   /** Whether the author of this version is recorded in custom_metadata. */
   recorded: z.boolean().optional(),
   /** The reason why the version's metadata could not be saved, for the card. */

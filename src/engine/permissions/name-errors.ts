@@ -54,7 +54,17 @@ export function missingSecretError(
   target: string,
   permission: Permission,
 ): ChatelaineError {
-  const { actor, secretSync, permissions, mount, visible } = searched;
+  const { actor, secretSync, permissions, mount } = searched;
+  // An ExternalSecret that the bot can't manage may be the one that was meant. Its status says why.
+  const visible = [
+    ...searched.visible,
+    ...secretSync
+      .otherExternalSecrets()
+      .filter(
+        ({ namespace, reason }) =>
+          reason !== 'other-mount' && permissions.allows(actor, 'read', { namespace }),
+      ),
+  ];
   const { name } = locateName(noFocus, target);
   if (name.startsWith(`${mount}/`) && VaultPath.safeParse(name).success)
     return noSuchSecret(target, similarNames(visible, name.slice(mount.length + 1)));
@@ -151,10 +161,10 @@ function noSuchSecret(target: string, similar: readonly string[]): ChatelaineErr
 }
 
 /** Secrets of the same name in other namespaces, or whose name contains a short one. Otherwise the closest name. */
-function similarNames(visible: readonly SyncedSecret[], typed: string): readonly string[] {
+function similarNames(visible: readonly ObjectName[], typed: string): readonly string[] {
   const last = typed.slice(typed.lastIndexOf('/') + 1);
   const isShort = last === typed;
-  const spell = (each: SyncedSecret): string => (isShort ? each.name : formatPlainName(each));
+  const spell = (each: ObjectName): string => (isShort ? each.name : formatPlainName(each));
   const exact = visible.filter((each) => spell(each) === typed);
   const like =
     exact.length > 0 ? exact : visible.filter(({ name }) => (isShort ? name.includes(last) : name === last));

@@ -6,7 +6,7 @@ import type { SecretSync, SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { runsPods, type Workloads } from '../../core/ports/workloads.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
-import { isFailingSecret } from '../../keys/selection/missing.ts';
+import { hasNeverSynced, isFailingSecret } from '../../keys/selection/missing.ts';
 
 export interface AppPorts {
   readonly secretSync: Pick<SecretSync, 'externalSecrets' | 'readersOf'>;
@@ -15,10 +15,6 @@ export interface AppPorts {
 
 /** The ExternalSecrets of one app, all in one namespace. The first one gives the app its name. */
 export type AppSecrets = readonly [SyncedSecret, ...SyncedSecret[]];
-
-export function hasNeverSynced({ syncedResourceVersion, refreshTime }: SyncedSecret): boolean {
-  return !syncedResourceVersion && refreshTime === undefined;
-}
 
 /** An extract syncs whatever keys the path has, so only a workload shows that one is missing. */
 export function mayLackNamedKeys({ workloads }: AppPorts, secret: SyncedSecret): boolean {

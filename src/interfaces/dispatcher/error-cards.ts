@@ -25,6 +25,7 @@ const buttonLabels: Readonly<Record<string, string>> = {
   'secret set': 'Enter a value',
   'secret rotate': 'Rotate',
   'secret sync': 'Sync',
+  'secret freeze': 'Freeze the namespace',
   'secret thaw': 'Thaw',
   'secret status': 'Status',
   'secret list': 'All secrets',

@@ -105,6 +105,7 @@ async function readField(data: FormData, index: number): Promise<FieldResult> {
   if (line !== '') return { text: line };
   const text = upload === undefined ? lines : decodeIfText(new Uint8Array(await upload.arrayBuffer()));
   if (text === undefined) return { problem: notTextProblem };
+  if (text === '') return { problem: 'was uploaded as an empty file' };
   return applyLineBreakChoice(text, toText(data.get(`end-${index}`)));
 }
 

@@ -13,13 +13,15 @@ export interface FormPayload {
   readonly found: FoundRequest;
   readonly problems: ReadonlyMap<KeyName, string>;
   readonly now: number;
+  /** Why the last submission wasn't written. */
+  readonly refusal?: ValueOutcome;
 }
 
 /**
  * Renders the form: a summary of what will be written, and a field for each value. It never echoes anything that the
  * user entered.
  */
-export function renderForm({ token, found, problems, now }: FormPayload): string {
+export function renderForm({ token, found, problems, now, refusal }: FormPayload): string {
   const { request, check, expires } = found;
   const { subject, actor, fields } = request;
   const isFile = subject.into === 'git';
@@ -29,7 +31,7 @@ export function renderForm({ token, found, problems, now }: FormPayload): string
     html`<p class="who">Chatelaine · only for @${actor.name}</p>
 <h1>Enter ${subject.what}</h1>
 <p>Verification code: <strong class="check">${check}</strong>. If the message with the link shows a different code, close this page.</p>
-${problems.size === 0 ? html`` : html`<div class="box wrong" role="alert" tabindex="-1" data-focus><p><strong>Nothing was written, and your input was discarded.</strong> Enter all values again.</p></div>`}
+${problems.size === 0 ? html`` : html`<div class="box wrong" role="alert" tabindex="-1" data-focus><p><strong>Nothing was written, and your input was discarded.</strong> Enter all values again.</p></div>`}${renderRefusal(refusal)}
 <dl>
 <dt>Written to</dt><dd><code>${subject.where}</code>, ${isFile ? 'encrypted for the cluster' : 'without changing other keys'}</dd>
 <dt>Requested by</dt><dd>@${actor.name}, request ${request.requestId}</dd>
@@ -48,6 +50,14 @@ ${fields.map((name, index) => renderField(name, index, problems.get(name), rende
 <p class="hint">Nothing is written until you submit this form. Chatelaine saves the value only to ${isFile ? 'the encrypted file' : 'Vault'}, and never logs it or sends it to Slack.</p>
 </form>`,
   );
+}
+
+/** A reload makes the browser send the same form again, so the server needn't keep a value or send it back. */
+function renderRefusal(refusal: ValueOutcome | undefined): Markup {
+  if (refusal === undefined) return html``;
+  return html`<div class="box wrong" role="alert" tabindex="-1" data-focus><p><strong>${refusal.title}</strong></p>
+${refusal.lines.map((line) => html`<p>${line}</p>`)}
+<p><strong>This link still works.</strong> Once the cause is fixed, reload this page and let your browser send the form again, or enter the values again below.</p></div>`;
 }
 
 function renderDocument(title: string, body: Markup): string {

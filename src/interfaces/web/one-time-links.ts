@@ -35,6 +35,11 @@ export interface RequestStore extends ValueRequests {
    * case the caller must not use the submitted values.
    */
   spend(token: string, call: Call): Promise<boolean>;
+  /**
+   * Makes a link usable again after its values were refused. Only the caller that spent it may do this. The request gets a
+   * new ID, because the old one may have a journal. Returns undefined if the link has expired.
+   */
+  reopen(token: string, call: Call): Promise<FoundRequest | undefined>;
 }
 
 export interface FoundRequest {
@@ -96,6 +101,11 @@ export function createRequestStore(options: RequestStoreOptions): RequestStore {
     return { ...stored, record: stored.record };
   }
 
+  function describe(token: string, record: StoredRequest): FoundRequest {
+    const { hash: _, spent: _spent, expires, ...request } = record;
+    return { request, check: checkCode(token), expires, state: linkState(record, clock) };
+  }
+
   return {
     async ask(request, call) {
       await deleteExpired(requests, clock, call).catch(() => undefined);
@@ -116,10 +126,14 @@ export function createRequestStore(options: RequestStoreOptions): RequestStore {
     },
     async find(token, call) {
       const found = await load(token, call);
+      return found && describe(token, found.record);
+    },
+    async reopen(token, call) {
+      const found = await load(token, call);
       if (found === undefined) return undefined;
-      const { hash: _, spent: _spent, expires, ...request } = found.record;
-      const state = linkState(found.record, clock);
-      return { request, check: checkCode(token), expires, state };
+      const record = { ...found.record, spent: false, requestId: randomBytes(4).toString('hex') };
+      if (linkState(record, clock) !== 'open') return undefined;
+      return (await requests.change(found, record, call)) && describe(token, record);
     },
     async spend(token, call) {
       const found = await load(token, call);

@@ -3,6 +3,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { LRUCache } from 'lru-cache';
+import { refusedOutcome } from '../../changes/write/entry-outcome.ts';
 import type { Call } from '../../core/async/call.ts';
 import { deciding } from '../../core/async/decision.ts';
 import { startTimer } from '../../core/async/timer.ts';
@@ -13,6 +14,7 @@ import type { Clock } from '../../core/clock.ts';
 import { describeUnknown, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import type { KeyName } from '../../core/names/names.ts';
+import { withReadableTimes } from '../../core/time.ts';
 import type { EnteredValues, ValueHandler, ValueOutcome, ValueRequest } from '../../keys/values/request.ts';
 import { readExpiries, readForm, readValues } from './form.ts';
 import { pageTexts, renderForm, renderMessage, renderOutcome } from './html.ts';
@@ -169,9 +171,7 @@ class Page {
     const started = clock.monotonic();
     log.info(fields, 'values entered');
     const outcome = await handler(entered, call).catch((error: unknown): ValueOutcome => {
-      if (isKnownError(error)) {
-        return { state: 'refused', title: `Not written: ${error.problem}`, lines: [error.state, error.next] };
-      }
+      if (isKnownError(error)) return refusedOutcome(error);
       log.error({ ...fields, reason: describeUnknown(error) }, 'values not processed');
       return pageTexts.unverifiable(request.requestId);
     });
@@ -179,10 +179,25 @@ class Page {
       { ...fields, outcome: outcome.state, ms: Math.round(clock.monotonic() - started) },
       'values processed',
     );
-    const lines = this.#withCommandNames(outcome.lines, request.view?.vault);
-    return outcome.state === 'refused'
-      ? { status: 409, body: renderOutcome({ ...outcome, lines: [...lines, pageTexts.usedUp] }) }
-      : { status: 200, body: renderOutcome({ ...outcome, lines }) };
+    const lines = this.#withCommandNames(outcome.lines, request.view?.vault).map(withReadableTimes);
+    const shown = { ...outcome, title: withReadableTimes(outcome.title), lines };
+    if (outcome.state !== 'refused') return { status: 200, body: renderOutcome(shown) };
+    return { status: 409, body: await this.#refuse(token, shown, call) };
+  }
+
+  /** Shows the form again if the cause may pass. */
+  async #refuse(token: string, refusal: ValueOutcome, call: Call): Promise<string> {
+    const { store, log, clock } = this.#options;
+    try {
+      const found = refusal.canRetry === true ? await store.reopen(token, call) : undefined;
+      if (found !== undefined) {
+        log.info({ requestId: found.request.requestId }, 'link reopened');
+        return renderForm({ token, found, problems: new Map(), now: clock.now(), refusal });
+      }
+    } catch (error) {
+      log.warn({ requestId: call.requestId, reason: describeUnknown(error) }, 'link not reopened');
+    }
+    return renderOutcome({ ...refusal, lines: [...refusal.lines, pageTexts.usedUp] });
   }
 
   #form(token: string, found: FoundRequest, problems: ReadonlyMap<KeyName, string>): Reply {

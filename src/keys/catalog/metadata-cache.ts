@@ -21,6 +21,7 @@ import { rejectedError } from '../../engine/records/rejected.ts';
 import { openLeaksIn } from '../leaks/leak-memory.ts';
 import { hasLeakedPassword, isSameLeakedObject, LeakedObjects } from '../leaks/leaked-objects.ts';
 import { LeakedPaths } from '../leaks/leaked-paths.ts';
+import { readChanges } from '../metadata/changes.ts';
 import { findErasedRecords } from '../metadata/erased.ts';
 import type { StoredEntries } from '../metadata/lists.ts';
 import type { RotationPolicy } from '../metadata/rotation-policy.ts';
@@ -153,6 +154,7 @@ export class MetadataCache {
     const source = { clock, writeCount: (path: string) => vault.writeCount(path) };
     this.#paths = new ReadCache<VaultPath, PathFacts>({
       ...source,
+      isChanging: ({ metadata }) => mayBeInDelivery(metadata, clock.now()),
       isIncomplete: (facts, [path, readers]) => lacksComparison(facts, { path, readers }),
       read: async ([path, readers], before, call) => {
         const facts = await readPathFacts(vault, { path, readers }, before, call);
@@ -393,4 +395,14 @@ export function readersBy<Path extends string>(
     }
   }
   return readers;
+}
+
+/** Few deliveries take longer. */
+const longDeliveryMs = 10 * 60_000;
+
+/** Whether an operation may still be verifying the newest version. */
+function mayBeInDelivery(metadata: PathFacts['metadata'], now: number): boolean {
+  const isRecent = Date.parse(metadata.versions.at(-1)?.createdTime ?? '') > now - longDeliveryMs;
+  const change = isRecent ? readChanges(metadata).get(metadata.currentVersion) : undefined;
+  return change?.outcome === 'unverified' && !change.skipsRestart;
 }

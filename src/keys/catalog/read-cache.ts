@@ -86,6 +86,8 @@ interface Source<Path extends string, Value> {
   readonly writeCount: (path: Path) => number;
   /** Whether these ExternalSecrets need more than was read for others. */
   readonly isIncomplete?: (value: Value, wanted: Wanted<Path>) => boolean;
+  /** Whether another process may be about to change the value, so that it has to be read every time. */
+  readonly isChanging?: (value: Value) => boolean;
   /** Throws vault-missing if the path doesn't exist. */
   readonly read: (wanted: Wanted<Path>, previous: Value | undefined, call: Call) => Promise<Value>;
 }
@@ -160,9 +162,14 @@ export class ReadCache<Path extends string, Value> {
     for (const each of wanted) {
       const entry = this.#validEntry(each);
       if (entry === undefined || (entry.problem !== undefined && !mayDefer)) first.push(each);
+      else if (this.#isChanging(entry)) first.push(each);
       else if (now - entry.readAt >= lifetimeMs) expired.push(each);
     }
     return { first, later };
+  }
+
+  #isChanging({ value }: Entry<Value>): boolean {
+    return value !== undefined && this.#source.isChanging?.(value) === true;
   }
 
   #collect(

@@ -138,7 +138,7 @@ export function areChangesOnRecord(
 
 /** Returns the keys that were written after `older`, up to and including `newer`. Returns undefined if any may have been. */
 export function findKeysChangedBetween(
-  metadata: SecretMetadata,
+  metadata: Pick<SecretMetadata, 'custom' | 'currentVersion'>,
   older: number,
   newer: number,
 ): readonly KeyName[] | undefined {

@@ -5,6 +5,7 @@ import { fallBackOn } from '../../core/errors.ts';
 import { KeyName, type VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Vault } from '../../core/ports/vault.ts';
+import { quote } from '../../core/sanitize.ts';
 import { listKeys } from '../../core/text.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
@@ -84,12 +85,19 @@ export async function findMissingKeys(
 }
 
 export function describeSimilarKey(key: string, existing: string): string {
+  // The name comes from Vault, so it is quoted.
+  if (!KeyName.safeParse(existing).success)
+    return `Vault has ${quote(existing)}, but no ${listKeys([key])}. If that is a typo, rename the key in Vault instead of providing a value.`;
   return `Vault has ${listKeys([existing])}, but no ${listKeys([key])}. If that is a typo, correct it in Git instead of providing a value.`;
 }
 
 /** With `deletionPolicy: Delete`, External Secrets reports a missing value as a successful sync. */
 export function isFailingSecret({ ready }: SyncedSecret): boolean {
   return ready.status === 'False' || ready.reason === 'SecretDeleted';
+}
+
+export function hasNeverSynced({ syncedResourceVersion, refreshTime }: SyncedSecret): boolean {
+  return !syncedResourceVersion && refreshTime === undefined;
 }
 
 export function mayLackValues(secret: SyncedSecret): boolean {

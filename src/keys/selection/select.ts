@@ -7,6 +7,7 @@ import { type ErrorDetails, errorBeforeChange } from '../../core/errors.ts';
 import { type Actor, KeyName, type VaultPath } from '../../core/names/names.ts';
 import { describeExposure } from '../../core/pasted-keys.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import { describeUnsupportedKeys } from '../../core/reasons/unsupported-names.ts';
 import { listKeys } from '../../core/text.ts';
 import { maySupply, type Secret } from '../../engine/permissions/visible-secrets.ts';
 import type { WriteAction } from '../refusals/refusal.ts';
@@ -55,6 +56,8 @@ interface KeySelection {
   readonly keys: readonly KeyName[];
   /** The keys that exist in the path. */
   readonly existing: readonly KeyName[];
+  /** Those whose names the bot can't handle. */
+  readonly unsupported?: readonly string[];
   /** Keys that don't exist yet but may also be written. */
   readonly expected?: readonly KeyName[];
   /** `kv/media/jellyfin` */
@@ -85,7 +88,12 @@ export function chooseKeys(choice: KeySelection): readonly KeyName[] {
   if (unknown.length === 0 && chosen.length > 0) return [...new Set(chosen)];
   const { problem, next } =
     unknown.length > 0
-      ? explainUnknownKeys(secret.target, choice.mount, unknown, unknownKeys(choice, unknown, all))
+      ? explainUnknownKeys(
+          secret.target,
+          choice.mount,
+          unknown,
+          unsupportedKeys(choice, unknown) ?? unknownKeys(choice, unknown, all),
+        )
       : noneNamed(choice, offered);
   throw errorBeforeChange({
     code: 'no-such-property',
@@ -109,6 +117,20 @@ export function mayBeValue(action: string, typed: readonly KeyName[], unknown: r
 
 export function adviceIfValue(actor: Actor): string {
   return `If that was a value: ${describeExposure(actor)} Name only the key, and Chatelaine will ask for the value on its one-time page or in your terminal.`;
+}
+
+/** Adding the requested key would leave the value that was meant behind. */
+function unsupportedKeys(
+  { where, existing, unsupported = [] }: KeySelection,
+  unknown: readonly KeyName[],
+): MissingChoice | undefined {
+  const closest = unknown.map((name) => closestMatch(name, [...existing, ...unsupported]));
+  const meant = unsupported.filter((name) => closest.includes(name));
+  if (meant.length === 0) return undefined;
+  return {
+    problem: `${where} has no key with that name, only one with a similar name`,
+    next: `${describeUnsupportedKeys(where, meant)} Rename it in Vault.`,
+  };
 }
 
 function unknownKeys(

@@ -77,10 +77,12 @@ export interface ValueOutcome {
   readonly state: 'written' | 'refused' | 'unknown';
   readonly title: string;
   readonly lines: readonly string[];
+  /** Set if the values were refused for a reason that passes, so that the link is worth keeping. */
+  readonly canRetry?: boolean;
 }
 
 /**
- * Handles the values for one kind of request, at most once per request. If it throws a `ChatelaineError`, the page
+ * Handles the values for one kind of request, at most once per request ID. If it throws a `ChatelaineError`, the page
  * shows that error.
  */
 export type ValueHandler = (entered: EnteredValues, call: Call) => Promise<ValueOutcome>;

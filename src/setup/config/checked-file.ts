@@ -5,6 +5,7 @@ import type { z } from 'zod';
 import {
   describeYamlProblem,
   isEmptyDocument,
+  loneCarriageReturn,
   parseYaml,
   type YamlProblem,
 } from '../../core/formats/yaml.ts';
@@ -52,17 +53,26 @@ export function checkFile<Value>(text: string, schema: z.ZodType<Value>): Checke
     return `${line}${formatKey(key)} ${isEmpty ? `is empty${why}. It ` : ''}${wrong}`;
   };
   const result = validate(schema, document?.value ?? {});
-  return 'problems' in result ? { errors: result.problems.map(describe) } : { ...result, describe, lineOf };
+  if (!('problems' in result)) return { ...result, describe, lineOf };
+  return { errors: document === undefined ? [describeEmpty(text)] : result.problems.map(describe) };
+}
+
+function describeEmpty(text: string): string {
+  return text.includes('#') ? 'the file has only comments' : 'the file is empty';
 }
 
 /** Finds mistakes that an editor doesn't show. They often parse, and would then cause misleading errors. */
 function findInvisibleProblem(text: string, lineAt: (offset: number) => number): YamlProblem | undefined {
   if (text.includes('\0')) return { line: 1, cause: 'the file isn’t UTF-8. Save it as UTF-8' };
-  const offset = text.search(/^ *\u00a0[ \u00a0]*[^\s#]/m);
-  return offset < 0
-    ? undefined
-    : { line: lineAt(offset), cause: 'the line is indented with a non-breaking space. Use ordinary spaces' };
+  const [pattern, cause] = invisibleMistakes.find(([each]) => each.test(text)) ?? [];
+  return pattern && cause ? { line: lineAt(text.search(pattern)), cause } : undefined;
 }
+
+const invisibleMistakes = [
+  // After a comment, it makes the following lines part of that comment.
+  loneCarriageReturn,
+  [/^ *\u00a0[ \u00a0]*[^\s#]/m, 'the line is indented with a non-breaking space. Use ordinary spaces'],
+] as const;
 
 interface Place {
   readonly start: number;

@@ -342,3 +342,16 @@ it('labels every control, and works on a small screen and in dark mode', async (
   await page.getByLabel('Value of secret-key', { exact: true }).fill('not a real value');
   await takePicture(page, 'one-time-page');
 });
+
+it('sends the same value again with a reload, after Vault was unavailable', async (context) => {
+  const { page } = tab;
+  await page.goto(await link(context, '/secret set home/paperless secret-key'));
+  await page.getByLabel('Value of secret-key', { exact: true }).fill(typed);
+  for (const { name } of world.vault.replicas) world.vault.seal(name);
+  await page.getByRole('button', { name: 'Write to Vault' }).click();
+  await page.getByText('This link still works').waitFor();
+  expect(await page.content()).not.toContain(typed);
+  for (const { name } of world.vault.replicas) world.vault.unseal(name);
+  await expect.poll(async () => (await page.reload())?.status()).toBe(200);
+  expect(world.vault.read('home/paperless')?.data['secret-key']).toBe(typed);
+});

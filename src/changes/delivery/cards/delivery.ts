@@ -85,6 +85,8 @@ interface IncompleteWording {
   explain(reason: string): string;
   /** The title if an error stopped the operation and no ExternalSecret, database or workload has a problem. */
   readonly stoppedTitle?: string;
+  /** The title for ExternalSecrets that haven't synced, if Vault needn't have a newer value than they do. */
+  readonly unsyncedTitle?: (names: string) => string;
   /** Extra lines and buttons, shown after the advice and the sync button. */
   readonly lines?: readonly Text[];
   readonly actions?: readonly Action[];
@@ -241,7 +243,7 @@ function concludeIncomplete(
   ].filter((each): each is string => Boolean(each));
   const { undo, ...remedies } = remediesFor(state, incomplete, isFrozen);
   return {
-    title: problem.isAboutOthers === true ? `${target}: ${problem.clause ?? problem.title}` : problem.title,
+    title: titleOf(target, problem, incomplete),
     lines: [
       ...explanation,
       ...(problem.isAboutOthers === true ? [] : reasonsOf(openOthers(state))),
@@ -252,6 +254,12 @@ function concludeIncomplete(
     actions: [...remedies.actions, ...ownValueActions(openOthers(state)), ...actions],
     ...(undo && { undo }),
   };
+}
+
+function titleOf(target: string, problem: DeliveryProblem, { unsyncedTitle }: IncompleteWording): string {
+  const { title, clause = title, unsynced, isAboutOthers } = problem;
+  if (unsynced !== undefined && unsyncedTitle !== undefined) return unsyncedTitle(unsynced);
+  return isAboutOthers === true ? `${target}: ${clause}` : title;
 }
 
 /** After a bad write outside the bot, a sync would only repeat the failure, and the previous version may be bad too. */

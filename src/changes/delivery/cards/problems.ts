@@ -31,6 +31,8 @@ export interface DeliveryProblem {
    * Secret.
    */
   readonly isAboutOthers?: true;
+  /** Names the ExternalSecrets, if the problem is that they haven't synced. */
+  readonly unsynced?: string;
   /** The title in the middle of a sentence, if it is spelled differently there. */
   readonly clause?: string;
 }
@@ -93,7 +95,8 @@ function findStepProblem(
   if (outdated.length > 0) {
     const names = nameOrCount(outdated.map(formatObjectName), 'ExternalSecret');
     const title = `${names} still ${plural(outdated.length, 'has', 'have')} the old ${value}`;
-    return { title, why: describeReasons(outdated, formatObjectName, 'ExternalSecret', 'Couldn’t sync') };
+    const why = describeReasons(outdated, formatObjectName, 'ExternalSecret', 'Couldn’t sync');
+    return { title, why, unsynced: names };
   }
   const unset = databaseUsers.find(({ state }) => state !== 'set' && state !== 'unverifiable');
   if (unset !== undefined) return databaseProblem(unset, consumers, value);

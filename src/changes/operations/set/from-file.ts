@@ -40,7 +40,7 @@ export async function setAtPrompt(
   const asked = { where: `${mount}/${path}`, keys, shown: { kind: setType.kind, state } };
   const vendorKeys = await findVendorKeys(context, state);
   const reply = await enterAtPrompt(context, asked, (values) =>
-    planSetWrite(context, { ...options, path, keys, values }),
+    planSetWrite(context, { ...options, path, keys, values, shownVersion: state.before }),
   );
   return reply && { ...reply, vendorKeys };
 }

@@ -93,7 +93,7 @@ export function withIssuedValues(card: Card, planned: SetState, status: Operatio
   const [issued, leaked] = [notSeenRefused(planned, planned.issued), notSeenRefused(planned, planned.leaked)];
   const state = { ...planned, issued, leaked };
   const isEnded = status.phase === 'ended';
-  if (write.version === undefined && isEnded) return card;
+  if ((write.version === undefined && isEnded) || planned.replacedBy !== undefined) return card;
   // A card can be green while its pods are still settling, but a revocation can't be taken back.
   const isDelivered =
     isEnded &&

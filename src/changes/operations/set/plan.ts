@@ -16,7 +16,6 @@ import { describeKeyReason } from '../../../keys/answer/reason.ts';
 import type { Dated } from '../../../keys/metadata/dates.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
 import { readLocations, locations as validLocations } from '../../../keys/metadata/locations.ts';
-import { versionsThatWrote } from '../../../keys/metadata/values/records.ts';
 import type { Refusal } from '../../../keys/refusals/refusal.ts';
 import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
 import { findSecretToChange, withKeyChoices } from '../../../keys/selection/choose-path.ts';
@@ -32,6 +31,7 @@ import type { DatabaseUsage } from '../../delivery/plan/database-usage.ts';
 import { otherHoldersOf } from '../../delivery/reach.ts';
 import { planVersion, type VersionPlan, type VersionRequest } from '../version/plan.ts';
 import { findRemovedTokens, planIssuedValues } from './issued-values.ts';
+import { assertNotReplaced } from './newer-values.ts';
 import type { SetState } from './state.ts';
 
 export interface SetOptions
@@ -89,7 +89,7 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
     finishesLeak: true,
   });
   const { state, keys, existing, metadata, tree, workloads } = plan;
-  assertNotReplaced(secret.name, { metadata, keys }, options.shownVersion);
+  assertNotReplaced(secret.name, plan, options.shownVersion);
   checkSet({ ...context, state });
   const readers = context.secretSync.readersOf(path);
   const parsing = await checkEnteredValues(context, plan, options.values);
@@ -269,22 +269,6 @@ function encryptionWarnings(
     const isMarked = marked.includes(name);
     if (!isMarked && !suspected.includes(name)) return [];
     return `${name} ${isMarked ? 'is' : 'looks like'} an encryption key. If its value changes, the app can’t read data that was encrypted with the current one.`;
-  });
-}
-
-function assertNotReplaced(
-  target: string,
-  { metadata, keys }: Pick<VersionPlan, 'metadata' | 'keys'>,
-  shownVersion = Infinity,
-): void {
-  const replaced = keys.filter((key) => versionsThatWrote(metadata, key).some((each) => each > shownVersion));
-  if (replaced.length === 0) return;
-  throw new ChatelaineError({
-    code: 'vault-conflict',
-    activity: `setting ${target}`,
-    problem: `${listKeys(replaced)} got a new value after this link was created`,
-    state: 'Nothing was written.',
-    next: say`To replace that value too, run ${suggest('secret set', { target, properties: keys })}`,
   });
 }
 

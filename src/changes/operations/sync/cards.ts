@@ -35,7 +35,11 @@ export function syncCard(fullState: SyncState, status: OperationStatus): Card {
     newValue: 'the current value',
     noun: 'value',
     failure: status.fault && stopped(state, status.fault),
-    incomplete: { explain: (reason) => reason, ...restartBesideProblem(state, canSee) },
+    incomplete: {
+      explain: (reason) => reason,
+      unsyncedTitle: (names) => `Couldn’t sync ${names}`,
+      ...restartBesideProblem(state, canSee),
+    },
     unverified:
       state.readers.length === 0
         ? noExternalSecret(state)

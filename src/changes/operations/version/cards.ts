@@ -64,6 +64,7 @@ export interface VersionWording {
 /** The card of an operation that writes a new version and delivers it. */
 export function versionCard(fullState: VersionState, status: OperationStatus, wording: VersionWording): Card {
   const { fault } = status;
+  if (fullState.replacedBy !== undefined) return replacedCard(fullState, fullState.replacedBy);
   const lines = [...(wording.lines ?? []), ...noWayBackLines(fullState)];
   return deliveryCard(fullState, status, (state) => ({
     working: {
@@ -88,6 +89,18 @@ export function versionCard(fullState: VersionState, status: OperationStatus, wo
       lines: [deliveredLine(state, verdict), ...unsavedMetadataLines(state), ...lines],
     }),
   }));
+}
+
+/** The later change has its own message, with the current state. */
+function replacedCard(
+  state: VersionState,
+  { version, isUndo }: NonNullable<VersionState['replacedBy']>,
+): Card {
+  return {
+    state: 'info',
+    title: `The failed change of ${describeSubject(state)} was ${isUndo ? 'undone' : 'replaced'}`,
+    lines: [`Version ${state.write.version} didn’t work, and v${version} has been delivered since.`],
+  };
 }
 
 /** The button opens the preview of `/secret undo`. The secret keeps its cluster, which may have a value of its own. */

@@ -15,6 +15,9 @@ interface VersionDeliveryState extends VersionState, Pick<Delivery, 'rollback'> 
 
 export function versionDelivery(state: VersionDeliveryState, source: DeliverySource): Delivery {
   const { path, properties, write, credentials, rollback } = state;
+  // Nothing is left to roll back.
+  if (state.replacedBy !== undefined)
+    return singleDelivery({ ...state, consumers: [], loginChecks: undefined }, source);
   const written: DeliveredVersion | undefined =
     write.version === undefined
       ? undefined

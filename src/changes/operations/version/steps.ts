@@ -1,5 +1,6 @@
 /** The steps of a KV rotation, in order. Every other operation that writes a KV version has the same ones. */
 
+import { poll } from '../../../core/async/poll.ts';
 import { settleAll } from '../../../core/async/promises.ts';
 import type { VaultWrite } from '../../../core/ports/secret-sync.ts';
 import type { MetadataPatch, SecretValues } from '../../../core/ports/vault.ts';
@@ -10,6 +11,7 @@ import { afterDelivery } from '../../delivery/after-delivery.ts';
 import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
 import { restartClusters } from '../../delivery/pipeline.ts';
 import { waitForPlannedClusters } from '../../delivery/plan/loading-clusters.ts';
+import { watchIntervalMs } from '../../delivery/pods/watch.ts';
 import { type DeliveryState, isBroken } from '../../delivery/state.ts';
 import { prepareDelivery } from '../../delivery/steps/prepare.ts';
 import { restartConsumers } from '../../delivery/steps/restart.ts';
@@ -25,7 +27,7 @@ import { noteNewerVersion } from '../../write/newer-version.ts';
 import { recordDelivery, recordVersion } from '../../write/record.ts';
 import { recordStaleRead, retractVerifiedVersion } from '../../write/record-version.ts';
 import type { VersionState } from '../../write/state.ts';
-import { watchVersion } from '../../write/watch-version.ts';
+import { findReplacement, watchVersion } from '../../write/watch-version.ts';
 import { writeValues } from '../../write/write-step.ts';
 import { syncFirstCluster } from '../first-sync.ts';
 import { noteLateLeak } from '../restore/late-leak.ts';
@@ -146,15 +148,23 @@ export function waitSubject(
   return `wait for ${written.mount}/${written.path} v${written.version}`;
 }
 
+type LaterChange = Partial<Pick<VersionState, 'consumers' | 'replacedBy'>>;
+
 const watch = {
   ...afterDelivery.watch,
-  async findChange(
-    context: WatchContext<VersionState>,
-    timeoutMs: number,
-  ): Promise<Partial<DeliveryState> | undefined> {
+  durationMs: (state: VersionState): number => (state.replacedBy ? 0 : afterDelivery.watch.durationMs(state)),
+  findChange(context: WatchContext<VersionState>, timeoutMs: number): Promise<LaterChange | undefined> {
     const { path, write, consumers: watched } = context.state;
-    const consumers = await watchVersion(context, { path, version: write.version }, watched, timeoutMs);
-    return consumers && { consumers };
+    const written = { path, version: write.version };
+    const findInPods = async (waitMs: number): Promise<LaterChange | undefined> => {
+      const consumers = await watchVersion(context, written, watched, waitMs);
+      return consumers && { consumers };
+    };
+    if (!isBroken(context.state)) return findInPods(timeoutMs);
+    return poll(context, { intervalMs: watchIntervalMs(watched), timeoutMs }, async () => {
+      const replacedBy = await findReplacement(context, written, context.state.properties);
+      return replacedBy ? { replacedBy } : findInPods(0);
+    });
   },
 };
 

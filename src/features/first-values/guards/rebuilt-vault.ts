@@ -7,8 +7,8 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { everything } from '../../../engine/permissions/freeze-scope.ts';
 import type { RecordKind } from '../../../engine/records/records.ts';
+import { hasNeverSynced } from '../../../keys/selection/missing.ts';
 import type { Guard, GuardContext, GuardFinding } from '../../../workflows/gate/guard.ts';
-import { hasNeverSynced } from '../apps.ts';
 
 const maxRemembered = 50;
 

@@ -5,7 +5,7 @@ import { formatObjectName, KeyName, namespaceOf, type VaultPath } from '../../..
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { dayMs } from '../../../core/time.ts';
 import type { CommandContext } from '../../../interfaces/dispatcher/command.ts';
-import { includesKey } from '../../../keys/selection/missing.ts';
+import { hasNeverSynced, includesKey } from '../../../keys/selection/missing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import {
   countSharedWords,
@@ -19,7 +19,6 @@ import {
   type UnreadSource,
   type UnreadSurvey,
 } from '../../unread-paths/exports.ts';
-import { hasNeverSynced } from '../apps.ts';
 import type { Offer } from '../offer/offer.ts';
 
 interface Lack {

@@ -8,8 +8,7 @@ import type { Container, Pod } from '../../../core/ports/pods.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { WorkloadName } from '../../../core/ports/workloads.ts';
 import type { View } from '../../../engine/operation.ts';
-import { isFailingSecret } from '../../../keys/selection/missing.ts';
-import { hasNeverSynced } from '../apps.ts';
+import { hasNeverSynced, isFailingSecret } from '../../../keys/selection/missing.ts';
 
 /**
  * in-use: a container has started with the Secret. only-in-pods: so it has, but the Secret is gone. replaces: one has

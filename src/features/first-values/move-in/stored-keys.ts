@@ -10,8 +10,8 @@ import type { PlannedWrite } from '../../../engine/gate.ts';
 import type { View } from '../../../engine/operation.ts';
 import { hasGeneratedValue } from '../../../keys/metadata/last-rotation.ts';
 import { hasPlaceholder } from '../../../keys/metadata/placeholders.ts';
+import { hasNeverSynced } from '../../../keys/selection/missing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
-import { hasNeverSynced } from '../apps.ts';
 import { hasStarted, secretOf } from './signs.ts';
 
 type Context = Pick<View, 'vault' | 'secretSync' | 'workloads'> & { readonly call: Call };

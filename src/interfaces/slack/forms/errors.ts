@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { type CommandNames, renameCommands } from '../../../core/cards/command-names.ts';
+import { withReadableTimes } from '../../../core/time.ts';
 import type { FormPayload } from '../payloads.ts';
 import type { Acknowledgement } from '../receive/acknowledge.ts';
 import { renderPlain } from '../render/mrkdwn.ts';
@@ -36,6 +37,6 @@ function inputBlockIds(form: FormPayload): readonly string[] {
 }
 
 function errorText(problem: string): string {
-  const text = renderPlain(problem, 300);
+  const text = renderPlain(withReadableTimes(problem), 300);
   return text === '' ? 'This value is not valid.' : text;
 }

@@ -213,7 +213,17 @@ export function renderHome(cards: readonly Card[], at: string): HomeView {
     // The first block is the title.
     ...renderCard(card).blocks.slice(card.title === '' ? 1 : 0),
   ]);
-  return { type: 'home', blocks: [...blocks.slice(0, maxViewBlocks - 1), context(['As of ', { time: at }])] };
+  return {
+    type: 'home',
+    blocks: [
+      ...blocks.slice(0, maxViewBlocks - 1),
+      context([
+        'As of ',
+        { time: at },
+        '. The results of changes that you start here arrive in the Messages tab.',
+      ]),
+    ],
+  };
 }
 
 /** The length of all texts in the given blocks. */

@@ -28,6 +28,7 @@ import { explainFailure } from './manual-steps.ts';
 import { stepsOfBatch } from './plan-steps.ts';
 import {
   failingWorkloads,
+  finalItems,
   hasFailedDelivery,
   hasWritten,
   itemWithProgress,
@@ -74,6 +75,12 @@ export function batchOperation(schedule?: Schedule): DeliveringOperation<typeof 
       for (const each of runningRotations(state)) each.kind.operation.check(rotationContext(context, each));
     },
     deliveries: batchDeliveries,
+    livePaths: (state) =>
+      finalItems(state).flatMap((each, index) =>
+        each.state === 'rotated' && !state.watched?.some((watch) => watch.index === index && watch.hasFailed)
+          ? vaultPathOfItem(each)
+          : [],
+      ),
     planSteps: stepsOfBatch,
     change: ({ scope }) => noEffects('rotate', scope),
     touches: touchedByBatch,

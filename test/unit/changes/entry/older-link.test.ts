@@ -14,14 +14,15 @@ async function withOlderLink(newerKey) {
     return (value) => harness.take({ request, values: new Map([[key, new SecretValue(value)]]) }, call);
   }
   const older = await linkFor('smtp-password');
-  await (await linkFor(newerKey))('newer-value');
-  await waitFor(() => harness.messages.at(-1).at(-1).state !== 'working');
+  if (newerKey === undefined) harness.vault.overwrite(app, { 'smtp-password': 'newer-value' });
+  else await (await linkFor(newerKey))('newer-value');
+  await waitFor(() => harness.messages.at(-1)?.at(-1).state !== 'working');
   return { older, stored: () => harness.vault.store.read(app).data['smtp-password'] };
 }
 
 test('an older link doesn’t replace a value that was entered since', async () => {
   const { older, stored } = await withOlderLink('smtp-password');
-  await expect(older('older-value')).rejects.toThrow('got a new value after this link was created');
+  await expect(older('older-value')).rejects.toThrow('got a new value after your request');
   expect(stored()).toBe('newer-value');
 });
 
@@ -29,4 +30,10 @@ test('a change to another key leaves the link valid', async () => {
   const { older, stored } = await withOlderLink('secret-key');
   await older('older-value');
   expect(stored()).toBe('older-value');
+});
+
+test('an older link doesn’t replace a value that someone may have written directly in Vault', async () => {
+  const { older, stored } = await withOlderLink(undefined);
+  await expect(older('older-value')).rejects.toThrow('may have a new value for smtp-password');
+  expect(stored()).toBe('newer-value');
 });

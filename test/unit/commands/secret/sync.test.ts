@@ -167,3 +167,12 @@ describe('secret sync', () => {
     expectUntouched(harness);
   });
 });
+
+test('a sync that fails doesn’t claim that Vault has a newer value', async () => {
+  const harness = openHarness();
+  harness.cluster.syncs.set('media/jellyfin', {
+    state: 'failed',
+    reason: { code: 'sync-failed', cause: 'permission-denied' },
+  });
+  expect((await harness.ask('secret sync media/jellyfin')).title).toBe('Couldn’t sync media/jellyfin');
+});

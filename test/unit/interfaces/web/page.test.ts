@@ -276,13 +276,38 @@ describe('submitting the form', () => {
   });
 
   test('says that a refused value was not written and that the link is used up', async () => {
-    answer = () => Promise.reject(fault('vault-sealed', 'Vault is sealed'));
+    answer = () => Promise.reject(fault('vault-denied', 'Vault denied it'));
     const path = await link();
     const response = await send(path, both);
     const text = await response.text();
     expect(response.status).toBe(409);
-    expect(text).toContain('Not written: Vault is sealed');
+    expect(text).toContain('Not written: Vault denied it');
     expect(text).toContain('This link no longer works.');
+    expect((await send(path, both)).status).toBe(410);
+  });
+
+  test.each(['vault-unreachable', 'vault-sealed', 'frozen'])(
+    'takes the values again after %s, but only once',
+    async (code) => {
+      const written = answer;
+      answer = () => Promise.reject(fault(code, 'refused since 2026-11-25T11:30:12Z'));
+      const path = await link();
+      const text = await (await send(path, both)).text();
+      expect(text).toMatch(/Not written: refused since 2026-11-25 11:30 UTC.*This link still works.*<form/s);
+      expect(text).not.toContain(canary);
+      answer = written;
+      expect((await send(path, both)).status).toBe(200);
+      expect(entered[1].request.requestId).not.toBe(entered[0].request.requestId);
+      expect((await send(path, both)).status).toBe(410);
+    },
+  );
+
+  test('doesn’t revive a link that expired during the attempt', async () => {
+    answer = () => {
+      now += 10 * 60_000;
+      return Promise.reject(fault('vault-sealed'));
+    };
+    expect(await (await send(await link(), both)).text()).toContain('This link no longer works.');
   });
 
   test('shows commands for the vault CLI if the server is HashiCorp Vault', async () => {

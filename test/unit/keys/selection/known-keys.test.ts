@@ -4,6 +4,7 @@ import { findCopies } from '../../../../src/changes/checks/same-login.ts';
 import { KeyName } from '../../../../src/core/names/names.ts';
 import { answerForNewKey, answersIn } from '../../../../src/keys/answer/read.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
+import { FakeWorker, rejectNewValues } from '../../../support/fake-worker.ts';
 import { admin, canary, openHarness, shell } from '../../../support/harness.ts';
 import { wordsOf } from '../../../support/read-card.ts';
 
@@ -169,7 +170,30 @@ test.each([
 test('the question before a first rotation says that clients need the new key', async () => {
   const card = await openWithKeys('home/sonarr', ['SONARR__AUTH__APIKEY']).ask('secret rotate home/sonarr');
   expect(card.title).toContain('Before rotating');
-  expect(wordsOf(card)).toContain('in their own settings need the new one');
+  expect(wordsOf(card)).toContain('in their own settings will need the new one');
+});
+
+test.each([
+  ['a verified rotation', 'rotate home/radarr', 'works', true],
+  ['a failed rotation', 'rotate home/radarr --no-rollback', 'crashes', false],
+  ['an undone rotation', 'rotate home/radarr', 'crashes', false],
+  ['a leak that leaves other work', 'leaked home --confirm', 'works', true],
+  ['a leak whose app crashes', 'leaked home/radarr --confirm', 'crashes', false],
+])('whether the result of %s says to copy the new key', async (_what, line, app, isAdvised) => {
+  const harness = openHarness({ worker: new FakeWorker() });
+  const key = 'RADARR__AUTH__APIKEY';
+  harness.vault.put(
+    'home/radarr',
+    { [key]: canary },
+    { 'chatelaine-locations': `${key}=vault-only`, 'chatelaine-proven': 'v7' },
+  );
+  harness.cluster.add(externalSecret('home/radarr', ['home/radarr']));
+  harness.cluster.run(workload('home/radarr'));
+  if (app === 'crashes') rejectNewValues(harness, 'home/radarr', key);
+  const first = await harness.ask(`secret ${line}`);
+  const card = harness.messages.length > 0 ? first : await harness.ask(first.actions.at(-1).command);
+  expect(harness.messages).toHaveLength(1);
+  expect(/Copy it from Vault|need the new one/.test(wordsOf(card)), wordsOf(card)).toBe(isAdvised);
 });
 
 test('a question about many keys has the caution of the last one too', async () => {

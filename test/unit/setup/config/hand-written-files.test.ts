@@ -142,3 +142,19 @@ test.each([
   const files = Object.fromEntries(Array.from({ length }, (_, index) => [`${index}.yaml`, '']));
   expect(await isSearchable(repositoryOf(files))).toBe(expected);
 });
+
+test.each([
+  ['', 'the file is empty'],
+  ['\n---\n', 'the file is empty'],
+  [`# ${vault}`, 'the file has only comments'],
+  [
+    `# Chatelaine\n${vault}`.replaceAll('\n', '\r'),
+    'line 1: invalid YAML: the line ends with only a carriage return',
+  ],
+  [
+    `${vault}git: { repository: a/b, label: sécurité, auth: { token: { env: A } } }`,
+    'a to z without accents',
+  ],
+])('the refusal of %j names its cause', (text, cause) => {
+  expect(() => load(text)).toThrow(cause);
+});

@@ -217,7 +217,7 @@ ${vault}grants:
     ['a: 1\n---\nb: 2', 'line 2: the file must contain only one YAML document'],
     ['a: *nobody', 'an alias refers to an anchor that doesn’t exist'],
     ['- 1', 'the file must be a map'],
-    ['', 'vault is required'],
+    ['{}', 'vault is required'],
     ['just text', 'the file must be a map'],
   ])('%j: %s', (text, fault) => {
     expect(errorsIn(text).join('\n')).toContain(fault);

@@ -243,6 +243,24 @@ describe('a failure during the watch', () => {
     expect(newestValue(harness, path)).toBe(canary);
   });
 
+  test.each([
+    [`secret undo ${path} --confirm`, 'undone'],
+    [rotate, 'replaced'],
+  ])('loses its colour and its buttons after “%s”', async (line, outcome) => {
+    const { harness } = open({ ...watching, isRollbackAutomatic: false });
+    expect((await harness.ask(rotate)).state).toBe('failure');
+    if (line === rotate) {
+      harness.cluster.onRollOut = () => undefined;
+      harness.cluster.restartedContainers.clear();
+    }
+    expect((await (line === rotate ? harness.runAnyway(line) : harness.ask(line))).state).toBe('success');
+    const first = () => harness.messages[0].at(-1);
+    await until('the correction', () => first().state === 'info');
+    expect(first().title).toBe(`The failed change of api-key in ${path} was ${outcome}`);
+    expect(first().actions).toBeUndefined();
+    expect(wordsOf(first())).not.toContain('automatically');
+  });
+
   test('takes back the verification, so that an undo never returns to that version', async () => {
     const { harness, secret } = open({ ...watching, isRollbackAutomatic: false });
     harness.cluster.onRollOut = () => undefined;

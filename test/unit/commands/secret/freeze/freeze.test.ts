@@ -238,3 +238,12 @@ test.each([
     });
   },
 );
+
+test('offers the namespace to someone who may freeze it, but not one of its secrets', async () => {
+  const harness = openHarness({ grants: [grant(3, mediaPerson.id, ['freeze'], ['media'])] });
+  const { actions } = await harness.ask('secret freeze media/jellyfin --reason moving', mediaPerson);
+  expect((await harness.ask(actions[0].command, mediaPerson)).title).toMatch(/in media are frozen/);
+  expect(
+    (await harness.ask('secret freeze home/sonarr --reason moving', mediaPerson)).actions,
+  ).toBeUndefined();
+});

@@ -78,6 +78,19 @@ describe('a user’s home page', () => {
     expect(task?.lines?.map(plainText)).toEqual(['Version 8 of media/jellyfin is still being checked.']);
   });
 
+  test('doesn’t call a version unverified that another bot pod has just verified', async () => {
+    const harness = openHarness();
+    // This pod doesn’t see the other’s writes.
+    harness.vault.writeCount = () => 0;
+    const awaitRollout = harness.cluster.awaitRollout.bind(harness.cluster);
+    harness.cluster.awaitRollout = async (...given) => {
+      await pageOf(harness, admin);
+      return awaitRollout(...given);
+    };
+    await harness.ask('secret rotate media/jellyfin api-key');
+    expect(titles(await pageOf(harness, admin))).toContain('Nothing needs your attention');
+  });
+
   test('names failing secrets only to users who can see them', async () => {
     const harness = openHarness();
     const name = { namespace: 'security' as Namespace, name: 'dex' as ResourceName };

@@ -102,6 +102,21 @@ describe('a form', () => {
     expect(dispatcher.requests[0]?.rawArgs).toEqual({ target: 'media/radarr', properties: ['token'] });
   });
 
+  test('clears a chosen key if another secret is chosen', async () => {
+    const { slack } = await openForm('/secret rotate');
+    const shown = () => JSON.stringify(slack.modal(robin.user)?.definition);
+    const choose = async (value) => {
+      await slack.suggest({ user: robin.user, actionId: 'field:target', value: '' });
+      await slack.press({ user: robin.user, actionId: 'field:target', value });
+      await slack.until(() => shown().includes(value), 'the updated form');
+    };
+    await choose('media/jellyfin');
+    await slack.suggest({ user: robin.user, actionId: 'field:properties', value: '' });
+    await slack.press({ user: robin.user, actionId: 'field:properties', value: ['api-key'] });
+    await choose('media/radarr');
+    expect(shown()).not.toContain('"value":"api-key"');
+  });
+
   test('shows errors next to their fields, and stays open', async () => {
     const { slack, dispatcher } = await openForm('/secret rotate');
     dispatcher.parseFields = (command, rawArgs) => ({

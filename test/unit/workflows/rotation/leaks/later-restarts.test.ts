@@ -14,3 +14,18 @@ test('the preview of a leak says if the search for later restarts fails', async 
     `Can’t tell which workloads use ${path}: no access`,
   );
 });
+
+test('an ExternalSecret that has never synced isn’t called edited', async () => {
+  const path = 'shop/web';
+  const harness = openHarness();
+  harness.vault.put(path, { token: canary }, { 'chatelaine-locations': 'token=vault-only' });
+  const ready = { status: 'False', reason: 'SecretSyncedError', message: '' };
+  const unsynced = { ready, refreshTime: undefined, syncedResourceVersion: undefined };
+  harness.cluster.add(
+    externalSecret(path, [`${path}#other`], { ...unsynced, editedAt: Date.now(), syncsSince: 1 }),
+  );
+  harness.cluster.run(workload(path));
+  const plan = shownText(await harness.ask(`secret leaked ${path} --dry-run`));
+  expect(plan).toContain(`kv/${path} (as v8)`);
+  expect(plan).not.toContain('edited');
+});

@@ -17,13 +17,13 @@ import { type Scene, scenario } from './scenario.ts';
 
 export function firstValuesByCommand(): void {
   const cases = [
-    ['data', 'Chatelaine will then generate JWT_SECRET', 2],
+    ['data', 'DB_USER', 'Chatelaine will then generate JWT_SECRET', 2],
     // Any first version would sync, so it must have every key.
-    ['extract', 'It also generates JWT_SECRET', 1],
+    ['extract', 'DB_USERNAME', 'It also generates JWT_SECRET', 1],
   ] as const;
-  for (const [reads, words, version] of cases) {
+  for (const [reads, setting, words, version] of cases) {
     scenario(`the printed line gives first values to an app that uses ${reads}`, (scene) =>
-      followMessage(scene, { reads, version }, async (app, entered) => {
+      followMessage(scene, { reads, setting, version }, async (app, entered) => {
         const { text } = await app.message('Run this command');
         expect(text).toContain(words);
         expect(await app.stored()).toBeUndefined();
@@ -37,14 +37,18 @@ export function firstValuesByCommand(): void {
 export function firstValuesByPage(): void {
   scenario('the one-time page gives first values to an app', async (scene) => {
     await scene.bot.reconfigure();
-    await followMessage(scene, { reads: 'data', version: 1 }, async (app, entered) => {
-      const url = new URL(pageLinkIn((await app.message('Open the one-time page')).text));
-      expect(await app.stored()).toBeUndefined();
-      // The cluster has no Ingress.
-      const [pod] = await listPods(scene.bot.cluster, botAccount.namespace);
-      url.hostname = pod!.status.podIP!;
-      expect((await bringByPage(url.href, ...entered)).given).toContain('Wrote');
-    });
+    await followMessage(
+      scene,
+      { reads: 'data', setting: 'DATABASE_USER', version: 1 },
+      async (app, entered) => {
+        const url = new URL(pageLinkIn((await app.message('Open the one-time page')).text));
+        expect(await app.stored()).toBeUndefined();
+        // The cluster has no Ingress.
+        const [pod] = await listPods(scene.bot.cluster, botAccount.namespace);
+        url.hostname = pod!.status.podIP!;
+        expect((await bringByPage(url.href, ...entered)).given).toContain('Wrote');
+      },
+    );
   });
 }
 
@@ -124,21 +128,25 @@ export function emptyVault(): void {
   });
 }
 
-/** `version` is the number of writes that the path should get. */
+interface Case extends Required<Pick<NewAppOptions, 'reads'>> {
+  /** Each scenario needs its own. With the same keys, the bot would suggest the path of a scenario that has ended. */
+  readonly setting: string;
+  /** The number of writes that the path should get. */
+  readonly version: number;
+}
+
 async function followMessage(
   { bot, apps }: Scene,
-  { reads, version }: Required<Pick<NewAppOptions, 'reads'>> & { readonly version: number },
+  { reads, setting, version }: Case,
   enter: (app: NewApp, values: readonly string[]) => Promise<void>,
 ): Promise<void> {
   const alerts = openChat(bot.slack, alertSeat);
-  // With the same keys, the bot would suggest the other scenario's path as soon as that scenario has ended.
-  const setting = reads === 'data' ? 'DB_USER' : 'DB_USERNAME';
   // A setting, a generated key and a vendor's key.
   const keys = [setting, 'JWT_SECRET', 'OPENAI_API_KEY'];
   const app = await applyNewApp(bot, apps.namespace, { keys, reads });
   const offer = await app.message(`needs 3 values at kv/${app.id}`);
   expect(offer.text).toMatch(
-    /DB_USER(?:NAME)?: a setting.*JWT_SECRET: will be generated.*OPENAI_API_KEY: get one from/s,
+    /_USER(?:NAME)?: a setting.*JWT_SECRET: will be generated.*OPENAI_API_KEY: get one from/s,
   );
   const waiting = await until(
     async () => (await app.pods()).find((pod) => isWaiting(pod, 'CreateContainerConfigError')),

@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { chmod, mkdir, rename, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type Api, openApi } from '../servers/api.ts';
@@ -22,6 +22,8 @@ export interface Machine extends ControlPlane {
   readonly processes: Processes;
   /** Kills every container, the kubelet and the API server. Resolves when the API server is back. */
   cutPower(): Promise<void>;
+  /** Delays each of etcd's flushes while `work` runs. */
+  withSlowDisk(delayMs: number, work: () => Promise<void>): Promise<void>;
 }
 
 export async function startMachine(): Promise<Machine> {
@@ -50,7 +52,27 @@ export async function startMachine(): Promise<Machine> {
     for (const { what } of victims) processes.start(what);
     await until(() => adminApi.need('GET', '/readyz'), { what: 'the API server to be back' });
   }
-  return { ...plane, adminApi, processes, cutPower };
+  async function withSlowDisk(delayMs: number, work: () => Promise<void>): Promise<void> {
+    const pid = started.get('etcd')?.server.pid;
+    const folder = join(processes.folder, 'etcd/member/wal');
+    const logs = (await readdir(folder)).map((file) => `--trace-path=${join(folder, file)}`);
+    const delay = ['--trace=fdatasync', `--inject=fdatasync:delay_enter=${delayMs}ms`];
+    const tracer = opened.start({
+      name: 'slow-disk',
+      program: 'strace',
+      args: ['--follow-forks', `--attach=${pid}`, ...logs, ...delay],
+    });
+    try {
+      await until(async () => (await readFile(tracer.log, 'utf8')).includes('(DELAYED)'), {
+        what: 'the disk to be slow',
+      });
+      await work();
+      tracer.check();
+    } finally {
+      await tracer.stop('SIGTERM');
+    }
+  }
+  return { ...plane, adminApi, processes, cutPower, withSlowDisk };
 }
 
 async function startNetwork(processes: Processes, kubeconfig: string): Promise<void> {

@@ -40,7 +40,7 @@ async function runFiles(args: readonly string[]): Promise<number> {
 }
 
 async function whyNot(): Promise<string | false> {
-  for (const program of ['iptables', 'ipset', 'nft', 'jq', 'script'])
+  for (const program of ['iptables', 'ipset', 'nft', 'jq', 'script', 'strace'])
     if (!(await onPath(program))) return `\`${program}\` is not on the PATH`;
   return existsSync(vaultChart) ? whyNoPods() : `there is no chart at ${vaultChart}`;
 }

@@ -15,6 +15,7 @@ import {
   rollingUpgrade,
 } from './lost-nodes.ts';
 import { type Setup, startSetup } from './setup.ts';
+import { retypedAfterStall, sealOnSlowDisk } from './slow-disk.ts';
 import { plannedRevert, unplannedRevert } from './volume-revert.ts';
 
 const scenarios = {
@@ -22,6 +23,8 @@ const scenarios = {
   'snapshots work after the runbook’s command': enableSnapshots,
   'setup.sh doesn’t stop the syncs': setupScript,
   'a rolling upgrade': rollingUpgrade,
+  'a seal on a slow disk': sealOnSlowDisk,
+  'a command is retyped after the disk stalled': retypedAfterStall,
   'a standby is cut off': cutOffStandby,
   'a node returns with an empty volume': emptyNode,
   'a node is removed from Raft': removedNode,

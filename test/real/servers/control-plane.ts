@@ -53,7 +53,7 @@ export async function startControlPlane(
   const [host, port] = forPods
     ? [nodeAddress ?? serviceAddress, hasProxy ? 6443 : 443]
     : ['127.0.0.1', await freePort()];
-  const store = await startEtcd(processes, client, peer);
+  const store = await startEtcd(processes, client, peer, hasProxy);
   const adminToken = randomBytes(16).toString('hex');
   const { cert: ca, key } = makeCertificate(host, {
     otherNames: hasProxy ? [serviceAddress, 'kubernetes.default.svc'] : [],
@@ -99,7 +99,12 @@ export function kubeConfig({ url, ca, token }: { url: string; ca: string; token:
   return config;
 }
 
-async function startEtcd(processes: Processes, client: number, peer: number): Promise<string> {
+async function startEtcd(
+  processes: Processes,
+  client: number,
+  peer: number,
+  flushes: boolean,
+): Promise<string> {
   const url = `http://127.0.0.1:${client}`;
   const peerUrl = `http://127.0.0.1:${peer}`;
   processes.start({
@@ -114,8 +119,8 @@ async function startEtcd(processes: Processes, client: number, peer: number): Pr
       `--initial-cluster=default=${peerUrl}`,
       // Tests read the client URL from the JSON log, which is not the default in etcd 3.4.
       '--logger=zap',
-      // The data is discarded after the test, so there is no need to wait for the disk.
-      '--unsafe-no-fsync=true',
+      // The data is discarded after the test, so only a cluster whose disk can be slowed down waits for it.
+      `--unsafe-no-fsync=${!flushes}`,
     ],
   });
   return url;

@@ -12,7 +12,7 @@ import { scratch } from '../servers/pods/isolate.ts';
 import { until } from '../servers/until.ts';
 import { commandIn, enterKeys, readRunbook, unsealAsTold } from './instructions.ts';
 import type { Setup } from './setup.ts';
-import { type Alerts, ask, expectGreen, watchAlerts } from './slack.ts';
+import { type Alerts, ask, chatOf, expectGreen, watchAlerts } from './slack.ts';
 import { findRoles, nodes, urlOf } from './vault.ts';
 
 export async function plannedRevert(setup: Setup): Promise<void> {
@@ -31,7 +31,7 @@ export async function plannedRevert(setup: Setup): Promise<void> {
   expect(output).toContain('Every Secret has its saved values.');
   expect(await valueInSecret(setup, app)).toBe(replacement);
   expect(await app.valueInVault()).toBe(replacement);
-  await closeLeakAgain(setup, app, alerts);
+  await closeLeakAgain(setup, app, alerts, () => expectGreen(setup, rotate(app)));
   await remove();
 }
 
@@ -72,7 +72,7 @@ export async function unplannedRevert(setup: Setup): Promise<void> {
     .replace('MOUNT -cas=CURRENT_VERSION PATH KEY', `kv -cas=1 ${app.id} TOKEN`);
   await admin.type(recover);
   expect(await app.valueInVault()).toBe(replacement);
-  await closeLeakAgain(setup, app, alerts);
+  await closeLeakAgain(setup, app, alerts, () => rotateAnyway(setup, app));
   await remove();
 }
 
@@ -101,17 +101,35 @@ function namesLeak({ id }: App): RegExp {
   return new RegExp(`^🔴 Vault has lost recent changes.*leaked or revoked: [^\\n]*TOKEN.? in kv/${id}`, 's');
 }
 
-async function closeLeakAgain(setup: Setup, app: App, alerts: Alerts): Promise<void> {
+async function closeLeakAgain(
+  setup: Setup,
+  app: App,
+  alerts: Alerts,
+  replace: () => Promise<void>,
+): Promise<void> {
   const todo = () => ask(setup, `/secret todo ${app.id.split('/')[0]}`);
   await alerts.allClear();
   expect(await todo()).toMatch(/TOKEN.*leaked/);
   expect(await app.valueInVault(1)).toBe(app.initialValue);
-  // After an unplanned revert, Slack would ask before it restarts the pod.
-  await expectGreen(setup, `${rotate(app)} --confirm`);
+  await replace();
   expect(await app.valueInVault(1)).toBeUndefined();
   expect(await app.runningValues()).toEqual([await app.valueInVault()]);
   expect(await todo()).not.toContain('leaked');
   await expectGreen(setup, `/secret status ${app.id}`);
+}
+
+/** The bot can't see that the pod's value is back in Vault, so it asks before the restart. */
+async function rotateAnyway(setup: Setup, app: App): Promise<void> {
+  const chat = chatOf(setup);
+  const question = await chat.ask(rotate(app));
+  expect(question.text).toContain('pods that may have the only copy');
+  const earlier = new Set(chat.messages().map(({ entry }) => entry.ts));
+  await chat.press(question, 'Run anyway');
+  const { state, text } = await chat.message(
+    'the result',
+    (each) => !earlier.has(each.entry.ts) && each.text.includes(app.id) && each.state !== 'working',
+  );
+  expect(state, text).toBe('success');
 }
 
 function valueInSecret({ person }: Setup, { id }: App): Promise<string> {

@@ -16,7 +16,7 @@ metadata:
     pod-security.kubernetes.io/enforce: restricted
 ---
 # Source: chatelaine/templates/network-policy.yaml
-# Ingress: health checks and the configured endpoints. Egress: DNS, Vault, the Git host, the API server and HTTPS.
+# Ingress: health checks and the configured endpoints. Egress: DNS, Vault, the Git host, Alertmanager, the API server and HTTPS.
 # Slack has no fixed IP addresses. If your network plugin supports DNS-based rules, use them to restrict HTTPS.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -568,6 +568,7 @@ spec:
             - { name: slack, mountPath: /var/run/secrets/slack, readOnly: true }
             - { name: signing, mountPath: /var/run/secrets/signing, readOnly: true }
             - { name: git, mountPath: /var/run/secrets/git, readOnly: true }
+            - { name: alertmanager, mountPath: /var/run/secrets/alertmanager, readOnly: true }
             - { name: vault-token, mountPath: /var/run/secrets/vault, readOnly: true }
       volumes:
         - name: config
@@ -601,6 +602,12 @@ spec:
               - { key: git-token, path: token }
               - { key: git-app-key, path: app.pem }
               - { key: git-webhook-secret, path: webhook-secret }
+        - name: alertmanager
+          secret:
+            secretName: chatelaine-tokens
+            optional: true
+            items:
+              - { key: alertmanager-authorization, path: authorization }
         # The token that the bot logs in to Vault with. It is only valid for Vault, and expires after ten minutes.
         - name: vault-token
           projected:

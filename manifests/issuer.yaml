@@ -199,6 +199,7 @@ spec:
             - { name: slack, mountPath: /var/run/secrets/slack, readOnly: true }
             - { name: signing, mountPath: /var/run/secrets/signing, readOnly: true }
             - { name: git, mountPath: /var/run/secrets/git, readOnly: true }
+            - { name: alertmanager, mountPath: /var/run/secrets/alertmanager, readOnly: true }
             - { name: vault-token, mountPath: /var/run/secrets/vault, readOnly: true }
       volumes:
         - name: config
@@ -232,6 +233,12 @@ spec:
               - { key: git-token, path: token }
               - { key: git-app-key, path: app.pem }
               - { key: git-webhook-secret, path: webhook-secret }
+        - name: alertmanager
+          secret:
+            secretName: chatelaine-tokens
+            optional: true
+            items:
+              - { key: alertmanager-authorization, path: authorization }
         # The token that the bot logs in to Vault with. It is only valid for Vault, and expires after ten minutes.
         - name: vault-token
           projected:

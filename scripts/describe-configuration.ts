@@ -201,6 +201,15 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
     ],
   },
   'alerts.channel': { value: 'C0000000001' },
+  'alerts.alertmanager': {
+    value: {
+      url: 'http://alertmanager-operated.monitoring.svc:9093',
+      authorization: { file: '/var/run/secrets/alertmanager/authorization' },
+      caFile: '/etc/alertmanager-ca/ca.crt',
+      labels: { cluster: 'home' },
+    },
+    off: true,
+  },
   'alerts.mention': { value: ['platform-admins'] },
   'git.caFile': { value: '/etc/chatelaine/git-ca.pem', off: true },
   'git.repository': { value: 'home/cluster' },

@@ -83,7 +83,7 @@ If the bot manages [several clusters or Vault servers](clusters.md):
 
 ## Alerts
 The Helm chart provides the following Prometheus alert rules. The bot normally reports a problem in Slack before the corresponding rule fires.
-Use the rules to page someone through Alertmanager, and to be alerted even when the bot can't reach Slack.
+Use the rules to be alerted when the bot can't send its own alerts. If it sends to Alertmanager itself, [most of them are duplicates](alertmanager.md#routes).
 
 In the summaries, POD stands for the name of a Vault node, and NAME stands for the name of a Vault server or cluster.
 

@@ -3,18 +3,16 @@
 import { createWebhookReceiver } from './adapters/clients/git/webhooks.ts';
 import { assemble, type Parts, type TerminalRunner } from './app/assemble.ts';
 import type { StartOptions } from './app/connect/adapters.ts';
-import { proxyFor, slackProxyOptions } from './app/connect/proxy.ts';
+import { connectMessaging } from './app/connect/messaging.ts';
 import type { Metrics, ReplicaState } from './app/metrics/metrics.ts';
 import { startConfiguredWatch } from './app/watchers/tasks.ts';
 import { surfaceWithVaultCli } from './app/with-vault-cli.ts';
 import { waitUntil } from './core/async/poll.ts';
 import { timeoutSignal } from './core/async/timer.ts';
-import { ChatelaineError, describeUnknown } from './core/errors.ts';
+import { describeUnknown } from './core/errors.ts';
 import type { Cluster } from './core/ports/cluster.ts';
 import type { OperationSurface } from './core/ports/surface.ts';
 import type { TerminalSigner } from './engine/records/signature.ts';
-import { connectSlack, type SlackAdapter } from './interfaces/slack/connect.ts';
-import { slackCardsOnly } from './interfaces/slack/messages/card-surface.ts';
 import { type ServedText, serveMetrics } from './interfaces/web/monitoring.ts';
 import { type ServedPage, servePage } from './interfaces/web/page.ts';
 import { type ServedWebhooks, serveWebhooks } from './interfaces/web/webhook.ts';
@@ -24,8 +22,8 @@ import { requestCheck } from './workflows/proposals/stored-proposals.ts';
 
 export interface Bot {
   /**
-   * Whether the caches are synced and Slack is connected. No other problem counts, because an unready pod gets no
-   * requests for the one-time page.
+   * Whether the caches are synced and, unless there is an Alertmanager, Slack is connected. No other problem counts,
+   * because an unready pod gets no requests for the one-time page.
    */
   isReady(): boolean;
   /** Everything that is wrong, including the reasons why the bot isn't ready. */
@@ -38,33 +36,31 @@ export interface Bot {
 }
 
 /**
- * Starts the bot, which answers Slack and resumes work that other bot pods left. Throws config-invalid,
+ * Starts the bot, which sends alerts, answers Slack and resumes work that other bot pods left. Throws config-invalid,
  * slack-refused.
  */
 export async function startBot(options: StartOptions): Promise<Bot> {
-  const slack = connectToSlack(options);
+  const messaging = connectMessaging(options);
+  const { slack, hasSlackAlerts } = messaging;
   const parts = await assemble(options, {
-    surface: slackCardsOnly(slack.surface, options.loaded.configuration.alerts?.channel),
+    surface: messaging.forAnyWork(options.loaded.configuration.alerts?.channel),
     signer: 'bot',
-    answer: (request) => slack.answer(request),
-    slackHealth: () => slack.health(),
+    answer: slack && ((request) => slack.answer(request)),
+    slackHealth: slack && (() => slack.health()),
   });
   const shared = { ...options, clock: parts.kubernetes.clock };
   // The watchers start before Slack is connected. Alerts from that period are posted late, with their real times.
   const watch = startConfiguredWatch(shared, parts, {
-    threads: surfaceWithVaultCli(slack.surface, parts.connections.productOf),
-    checkMember: (user) => slack.checkMember(user),
-    cards: surfaceWithVaultCli(slackCardsOnly(slack.surface), parts.connections.productOf),
-    isConnected: () => slack.health().connections > 0,
-    checkConnections: (countPods) => slack.checkConnections(countPods),
-    refreshHomes: (call) => slack.refreshHomes(call),
+    ...messaging,
+    threads: surfaceWithVaultCli(messaging.surface, parts.connections.productOf),
+    cards: surfaceWithVaultCli(messaging.forAnyWork(), parts.connections.productOf),
+    refreshHomes: async (call) => slack?.refreshHomes(call),
   });
   const isReady = (): boolean =>
-    parts.kubernetes.cluster.health().problems.length === 0 && slack.health().connections > 0;
+    parts.kubernetes.cluster.health().problems.length === 0 && messaging.isReady();
   const problems = (): readonly string[] => [
     ...parts.kubernetes.cluster.health().problems,
-    ...slack.health().problems,
-    ...(slack.health().connections === 0 ? ['no connection to Slack'] : []),
+    ...messaging.problems(),
     ...watch.problems(),
   ];
   let page: ServedPage | undefined;
@@ -74,19 +70,20 @@ export async function startBot(options: StartOptions): Promise<Bot> {
     servedMetrics = await startMetrics(options, parts.metrics, () => ({
       isReady: isReady(),
       isLeader: watch.role() === 'leader',
-      slackConnections: slack.health().connections,
-      isSlackTokenRejected: slack.health().isTokenRejected,
+      slackConnections: slack?.health().connections,
+      isSlackTokenRejected: slack?.health().isTokenRejected,
+      hasSlackAlerts,
       readings: watch.readings(),
       clusters: clusterAvailability(parts.home.fleet),
     }));
     page = await startPage(shared, parts);
     webhooks = await startWebhook(shared, parts.gitops);
-    await slack.start(parts.dispatcher);
+    await slack?.start(parts.dispatcher);
   } catch (error) {
     await Promise.all([page?.close(), webhooks?.close(), servedMetrics?.close()]);
     await watch.close();
     await parts.close();
-    await slack.close();
+    await slack?.close();
     throw error;
   }
   return {
@@ -95,45 +92,12 @@ export async function startBot(options: StartOptions): Promise<Bot> {
     async close() {
       await webhooks?.close();
       await watch.close();
-      await slack.close();
+      await slack?.close();
       await page?.close();
       await parts.close();
       await servedMetrics?.close();
     },
   };
-}
-
-function connectToSlack({ loaded, clock, log }: StartOptions): SlackAdapter {
-  const { slack } = loaded.configuration;
-  if (slack === undefined) {
-    throw new ChatelaineError({
-      code: 'config-invalid',
-      activity: 'starting the bot',
-      problem: 'the configuration has no slack section',
-      state: 'Chatelaine did not start.',
-      next: 'To run the bot, add a slack section. To use the CLI instead, specify a command, such as `chatelaine secret list`.',
-    });
-  }
-  const token = (source: typeof slack.appToken): string =>
-    source === undefined ? '' : loaded.secret(source)();
-  return connectSlack({
-    mode:
-      slack.mode === 'socket'
-        ? { mode: 'socket', appToken: token(slack.appToken) }
-        : {
-            mode: 'http',
-            signingSecret: token(slack.signingSecret),
-            port: slack.port,
-            path: '/slack/events',
-          },
-    botToken: token(slack.botToken),
-    commands: { [slack.commands.secret]: 'secret', [slack.commands.vault]: 'vault' },
-    editsPerMinute: slack.editsPerMinute,
-    clock,
-    log,
-    slackApiUrl: slack.apiUrl,
-    ...slackProxyOptions(proxyFor(loaded, 'slack')),
-  });
 }
 
 async function startPage(

@@ -90,6 +90,7 @@ gitops:
 welcome: false
 alerts:
   channel: C0000000001
+  # alertmanager: {url: http://alertmanager-operated.monitoring.svc:9093, authorization: {file: /var/run/secrets/alertmanager/authorization}, caFile: /etc/alertmanager-ca/ca.crt, labels: {cluster: home}}
   mention: [platform-admins]
   pollSeconds: 1.5
   reminders:

@@ -55,7 +55,7 @@ interface AssembleOptions {
   readonly signer: Signer;
   /** Answers requests that other bot pods left unanswered. */
   readonly answer?: (request: StoredRequest) => Promise<void>;
-  /** Absent in a terminal. */
+  /** Absent in a terminal, and without Slack. */
   readonly slackHealth?: Adapters['slackHealth'];
 }
 
@@ -167,6 +167,7 @@ export async function assemble(
           records,
           kinds,
           slackHealth,
+          isBot: signer === 'bot',
         }),
     alerts: configuration.alerts,
     peopleInVault: configuration.vault.people,

@@ -10,7 +10,7 @@ import type { OperationSurface } from '../core/ports/surface.ts';
 import type { Dispatcher } from '../interfaces/dispatcher/dispatcher-interface.ts';
 import { aboutVault } from '../workflows/health/named-vault.ts';
 
-function adaptCard(product: KnownProduct, { vault, ...card }: Card): Card {
+export function adaptCard(product: KnownProduct, { vault, ...card }: Card): Card {
   if (vault === undefined) return renderShellCommandsInCard(card, product);
   const { name, hasFailed } = vault;
   const { lines = [], fields = [], steps = [], details = [] } = card;

@@ -47,3 +47,22 @@ export function quote(text: string, maxLength = 40): string {
   });
   return visible.length > maxLength ? `“${visible.slice(0, maxLength - 1)}…”` : `“${visible}”`;
 }
+
+/**
+ * Control and formatting characters. Threat: text from the cluster, Vault or the requester could move the cursor,
+ * recolour earlier output, forge lines or reverse the reading direction.
+ */
+const unsafeCharacters = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/gu;
+
+/** Replaces unsafe characters with a dot. */
+export function sanitise(line: string): string {
+  return line.replace(unsafeCharacters, '·');
+}
+
+/** Escapes the unsafe characters that `JSON.stringify` lets through. The parsed data stays the same. */
+export function sanitiseJson(json: string): string {
+  const escapeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return json.replace(unsafeCharacters, (found) =>
+    found === '\n' ? found : found.replace(/./gs, escapeUnit),
+  );
+}

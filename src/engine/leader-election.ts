@@ -76,6 +76,11 @@ export class Leadership {
     return `no leader can be elected (${this.#failure})${alone}`;
   }
 
+  /** Differs between installations, also in namespaces of the same name. Undefined until the API server has answered. */
+  installation(): string | undefined {
+    return this.#lastSeen?.uid;
+  }
+
   outage(): ApiServerOutage | undefined {
     if (this.#failedAt <= this.#answeredAt) return undefined;
     const seen = this.#lastSeen;

@@ -86,13 +86,14 @@ export const groups: Readonly<Record<string, Group>> = {
   },
   alerts: {
     changes: [
-      'src/{adapters/vault,features/alerts,workflows/{health,lost-data}}/**',
+      'src/{adapters/vault,features/alerts,interfaces/alertmanager,workflows/{health,lost-data}}/**',
+      '{src/adapters/clients/alertmanager.ts,manifests/alertmanager/*}',
       'commands/vault/{status,unseal}/**',
       'docs/runbooks/lost-{node,quorum}.md',
       'test/unit/features/alerts/seal/goldens/*',
     ],
     tests: [
-      'real/{auto-unseal,outages,restart-loop,seals,vault-repairs}',
+      'real/{alertmanager,auto-unseal,outages,restart-loop,seals,vault-repairs}',
       'unit/features/alerts/{alerts,flaps,{link,resync,seal}/*}',
     ],
   },

@@ -4,6 +4,7 @@
  */
 
 import { parseArgs } from 'node:util';
+import { whyNoAlertmanager } from '../real/servers/alertmanager.ts';
 import { requireGo } from '../real/servers/go.ts';
 import { onPath, whyNot } from '../real/servers/locate.ts';
 import { whyNoMariadb } from '../real/servers/mariadb.ts';
@@ -27,6 +28,7 @@ function checksByStage(servers: readonly Target[]): Readonly<Record<string, read
     ...servers.map((target) => () => whyNot(target.name)),
     whyNoPostgres,
     whyNoMariadb,
+    whyNoAlertmanager,
     program('jq'),
   ];
   return {

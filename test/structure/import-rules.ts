@@ -146,6 +146,7 @@ const siblings: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/workflows/rollback': ['src/workflows/rotation'],
 
+  'src/interfaces/alertmanager': [],
   'src/interfaces/dispatcher': [],
   'src/interfaces/slack': ['src/interfaces/dispatcher'],
   'src/interfaces/terminal': ['src/interfaces/dispatcher'],

@@ -142,6 +142,7 @@ export function openHarness(
   options: {
     readonly settings?: Partial<Settings>;
     readonly inspectors?: readonly DoctorCheck[];
+    readonly alerts?: { readonly channel?: string };
     readonly peopleInVault?: Readonly<Record<string, RoleName>>;
     /** Whether a one-time page is configured. */
     readonly page?: boolean;
@@ -272,7 +273,7 @@ export function openHarness(
     operations,
     freezes,
     gitops,
-    alerts: { channel: 'C0ALERTS' },
+    alerts: options.alerts ?? { channel: 'C0ALERTS' },
     inspectors: options.inspectors ?? [],
     peopleInVault: options.peopleInVault ?? {},
     settings: { ...settings, ...options.settings },

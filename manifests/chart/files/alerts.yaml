@@ -134,15 +134,15 @@
       Whoever has a leaked value can use it until it is revoked or replaced.
       Run `/secret todo --kind leaked` in Slack to see what is left to do.
     runbook_url: expiring-or-leaked-value.md
-# The bot sends its own alerts to Slack, so it can't report this problem itself.
+# The bot can't report this problem itself.
 - alert: ChatelaineSilent
-  expr: (max(chatelaine_leader) or vector(0)) == 0 or max(chatelaine_slack_connections) == 0 or max(chatelaine_slack_token_rejected) == 1
+  expr: (max(chatelaine_leader) or vector(0)) == 0 or max(chatelaine_alert_routes) == 0
   for: 5m
   labels:
     severity: critical
   annotations:
     summary: Chatelaine can't send alerts
     description: >-
-      No bot pod is the leader, none is connected to Slack, or Slack rejects the bot token. If Vault is sealed, no Slack alert will be sent.
+      No bot pod is the leader, or the leader can use neither Slack nor Alertmanager. If Vault is sealed, the bot will send no alert.
       Run `kubectl logs -n NAMESPACE -l app.kubernetes.io/name=chatelaine --tail=-1 | grep -E 'not ready|degraded'` to see why.
     runbook_url: silent-bot.md

@@ -96,6 +96,7 @@ spec:
             - { name: slack, mountPath: /var/run/secrets/slack, readOnly: true }
             - { name: signing, mountPath: /var/run/secrets/signing, readOnly: true }
             - { name: git, mountPath: /var/run/secrets/git, readOnly: true }
+            - { name: alertmanager, mountPath: /var/run/secrets/alertmanager, readOnly: true }
             - { name: vault-token, mountPath: /var/run/secrets/vault, readOnly: true }
             {{- range $name, $_ := include "chatelaine.clusterSecrets" . | fromYaml }}
             - { name: cluster-{{ $name }}, mountPath: /var/run/secrets/clusters/{{ $name }}, readOnly: true }
@@ -147,6 +148,12 @@ spec:
               - { key: git-token, path: token }
               - { key: git-app-key, path: app.pem }
               - { key: git-webhook-secret, path: webhook-secret }
+        - name: alertmanager
+          secret:
+            secretName: {{ $secret }}
+            optional: true
+            items:
+              - { key: alertmanager-authorization, path: authorization }
         # The token that the bot logs in to Vault with. It is only valid for Vault, and expires after ten minutes.
         - name: vault-token
           projected:

@@ -10,8 +10,9 @@
 {{- end -}}
 {{- range $config.clusters }}{{ with .server }}{{ $urls = append $urls . }}{{ end }}{{ end -}}
 {{- with $config.git }}{{ $urls = append $urls (.address | default "https://github.com") }}{{ end -}}
+{{- with dig "alerts" "alertmanager" "url" nil $config }}{{ $urls = concat $urls (kindIs "slice" . | ternary . (list .)) }}{{ end -}}
 {{- with $config.proxy }}{{ $urls = append $urls .url }}{{ end -}}
-# Ingress: health checks and the configured endpoints. Egress: DNS, Vault, the Git host, the API server and HTTPS.
+# Ingress: health checks and the configured endpoints. Egress: DNS, Vault, the Git host, Alertmanager, the API server and HTTPS.
 # Slack has no fixed IP addresses. If your network plugin supports DNS-based rules, use them to restrict HTTPS.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

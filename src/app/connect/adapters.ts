@@ -74,7 +74,7 @@ export function openGit({ loaded, clock, version }: StartOptions): GitAdapter | 
     proxy: proxyFor(loaded, 'git'),
     clock,
     version,
-    ...(caFile === undefined ? {} : { ca: readCa(caFile) }),
+    ...(caFile === undefined ? {} : { ca: readCa(caFile, 'git.caFile') }),
   });
 }
 
@@ -87,16 +87,16 @@ function readGitAuth(
   return { kind: 'app', appId: id, installationId: installation, privateKey: secret(privateKey) };
 }
 
-function readCa(file: string): string {
+export function readCa(file: string, key: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch {
     throw new ChatelaineError({
       code: 'config-invalid',
       activity: `reading ${file}`,
-      problem: 'the file configured in git.caFile can’t be read',
-      state: 'No request was sent to the Git host.',
-      next: 'Put the CA certificate in that file, or remove git.caFile.',
+      problem: `the file configured in ${key} can’t be read`,
+      state: 'No request was sent to that server.',
+      next: `Put the CA certificate in that file, or remove ${key}.`,
     });
   }
 }

@@ -24,6 +24,7 @@ import { createDataLossCheck } from '../../workflows/lost-data/doctor.ts';
 import { proposalRecords } from '../../workflows/proposals/proposal.ts';
 import { secretsAwaitingValues } from '../../workflows/proposals/stored-proposals.ts';
 import type { StartOptions } from '../connect/adapters.ts';
+import { createAlertmanagerCheck } from '../connect/alertmanager.ts';
 import type { FleetConnections } from '../connect/fleet.ts';
 import { proxyFor, slackProxyOptions } from '../connect/proxy.ts';
 import { features } from '../features.ts';
@@ -33,6 +34,7 @@ import { recordChecks } from './record-checks.ts';
 import { unmanagedSecretsCheck } from './unmanaged.ts';
 
 export interface Adapters extends Pick<SlackCheckOptions, 'slackHealth'> {
+  readonly isBot?: boolean;
   /** The operations that a running bot can resume. */
   readonly kinds?: readonly Operation[];
   /** Each adapter is absent if it isn't configured or couldn't be created. */
@@ -78,6 +80,7 @@ export function createDoctorChecks(
             slackHealth,
           }),
         ]),
+    ...(configuration.alerts?.alertmanager ? [createAlertmanagerCheck({ loaded, clock })] : []),
     ...(fleet === undefined
       ? singleClusterChecks(configuration.vault, parts, awaitingValues)
       : fleetChecks(configuration, fleet, awaitingValues)),
@@ -88,7 +91,7 @@ export function createDoctorChecks(
           createStoredRecordInspector(records, recordChecks(parts.kinds)),
           createDataLossCheck(records, layout),
         ]),
-    ...(git === undefined ? [] : [git.inspector(webhookCheckOptions(loaded, slackHealth !== undefined))]),
+    ...(git === undefined ? [] : [git.inspector(webhookCheckOptions(loaded, parts.isBot === true))]),
     ...features.flatMap(({ doctorChecks }) => doctorChecks?.(doctorSourceOf(loaded, parts)) ?? []),
   ];
 }

@@ -17,8 +17,11 @@ import { type FleetState, fleetGauges, type LabelledGauge, sealsOf } from './fle
 export interface ReplicaState extends FleetState {
   readonly isReady: boolean;
   readonly isLeader: boolean;
-  readonly slackConnections: number;
+  /** Absent without Slack. */
+  readonly slackConnections?: number | undefined;
   readonly isSlackTokenRejected?: true | undefined;
+  /** False if only Alertmanager gets alerts. */
+  readonly hasSlackAlerts: boolean;
 }
 
 export interface Metrics {
@@ -52,18 +55,26 @@ const labelledGauges: readonly LabelledGauge[] = [
 const singleGauges: readonly SingleGauge[] = [
   {
     name: 'chatelaine_ready',
-    help: '1 if this pod is ready, which means that it has synced its Kubernetes caches and is connected to Slack. If 0, check the pod log.',
+    help: '1 if this pod is ready, which means that it has synced its Kubernetes caches and is connected to Slack. With Alertmanager, it needs no connection to Slack. If 0, check the pod log.',
     read: ({ isReady }) => Number(isReady),
   },
   {
     name: 'chatelaine_slack_connections',
-    help: 'Number of open Slack connections. If 0, this pod cannot receive Slack requests.',
+    help: 'Number of open Slack connections. If 0, this pod cannot receive Slack requests. Absent without Slack.',
     read: ({ slackConnections }) => slackConnections,
   },
   {
     name: 'chatelaine_slack_token_rejected',
     help: '1 if Slack rejected the bot token when this pod last used it. If 1, replace the token.',
     read: ({ isSlackTokenRejected = false }) => Number(isSlackTokenRejected),
+  },
+  {
+    name: 'chatelaine_alert_routes',
+    help: 'Number of working routes for alerts: Slack if it is connected and accepts the bot token, and each Alertmanager that accepted the last request. If 0, nobody hears of a sealed Vault. Leader only.',
+    read({ isLeader, hasSlackAlerts, slackConnections = 0, isSlackTokenRejected, readings }) {
+      const usesSlack = hasSlackAlerts && slackConnections > 0 && !isSlackTokenRejected;
+      return isLeader ? Number(usesSlack) + (readings.workingAlertmanagers ?? 0) : undefined;
+    },
   },
   {
     name: 'chatelaine_leader',

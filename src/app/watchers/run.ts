@@ -36,7 +36,13 @@ export function startWatch(options: WatchOptions): Watch {
   const role = (): Role => leadership.role();
   const isQuiet = (): boolean => quietHours !== undefined && isWithin(clock.now(), quietHours);
   const watching = options
-    .tasks({ role, isQuiet, isLeader: () => role() === 'leader', apiServerOutage: () => leadership.outage() })
+    .tasks({
+      role,
+      isQuiet,
+      isLeader: () => role() === 'leader',
+      installation: () => leadership.installation(),
+      apiServerOutage: () => leadership.outage(),
+    })
     .map((task): Watcher => ('loops' in task ? task : { loops: () => [task] }));
   const election = { name: 'leader election', run: (signal: AbortSignal) => leadership.run(signal) };
   const electionLoops = supervise([election], options);

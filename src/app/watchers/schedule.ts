@@ -2,7 +2,8 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { errorCard } from '../../core/cards/error-card.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { commandExample } from '../../core/cards/message.ts';
+import { errorBeforeChange, isKnownError } from '../../core/errors.ts';
 import type { Actor } from '../../core/names/names.ts';
 import { listSome } from '../../core/ports/doctor.ts';
 import { type ViewName, viewField } from '../../core/ports/fleet.ts';
@@ -11,7 +12,9 @@ import type { Loop } from '../../engine/loops.ts';
 import { openStoredView } from '../../engine/views.ts';
 import type { TaskContext } from '../../features/tasks.ts';
 import { requestIdOf } from '../../interfaces/dispatcher/dispatcher.ts';
+import type { SlackAdapter } from '../../interfaces/slack/connect.ts';
 import { type OverdueRotation, preferredReader } from '../../keys/catalog/metadata-cache.ts';
+import { hasOnlyAlertmanager } from '../../setup/config/schema/alerts.ts';
 import { inMonthlyThread } from '../../workflows/rotation/schedule/monthly-thread.ts';
 import { withReportedProblems } from '../../workflows/rotation/schedule/reported.ts';
 import {
@@ -22,8 +25,7 @@ import {
 } from '../../workflows/rotation/schedule/schedule.ts';
 
 interface ScheduleContext extends TaskContext {
-  /** Returns the actor if the user is currently a full member of the workspace. */
-  readonly checkMember: (user: string) => Promise<Actor>;
+  readonly slack: Pick<SlackAdapter, 'checkMember'> | undefined;
 }
 
 export function scheduleLoops(context: ScheduleContext): readonly Loop[] {
@@ -53,6 +55,22 @@ interface DueRotations {
   readonly place: ReplyTarget;
 }
 
+/** Threat: someone with a terminal key, or who can edit Vault's metadata, schedules a rotation where the CLI may not. */
+async function actorOf({ slack, configuration }: ScheduleContext, by: string): Promise<Actor> {
+  const isTerminal = by === 'terminal';
+  if (isTerminal && hasOnlyAlertmanager(configuration.alerts))
+    return { id: by, name: 'the schedule', surface: 'terminal' };
+  if (!isTerminal && slack !== undefined) return slack.checkMember(by);
+  throw errorBeforeChange({
+    code: 'not-permitted',
+    activity: 'starting a scheduled rotation',
+    problem: isTerminal
+      ? 'the schedule was set from the CLI, which is only allowed without an alerts channel'
+      : 'the schedule was set by a Slack user, and Slack is no longer configured',
+    next: `Set each secret’s policy again, with ${commandExample('secret policy', { target: 'NAME', every: 'INTERVAL', auto: true })}.`,
+  });
+}
+
 /**
  * Starts the due rotations with the current permissions of the user who scheduled them (`by`), if that user is still
  * a workspace member. If the start is refused, this says so once.
@@ -68,7 +86,7 @@ async function rotateDue(
     [night, by, ...(view === undefined ? [] : [view.vault, view.mount])].join(' '),
   );
   try {
-    const actor = await context.checkMember(by);
+    const actor = await actorOf(context, by);
     const settings = context.configuration.limits;
     const ports = openStoredView(context.fleet, view);
     return await startDueRotations(

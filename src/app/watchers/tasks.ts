@@ -8,11 +8,11 @@ import {
 } from '../../changes/operations/revocation/delete-disabled.ts';
 import type { Call } from '../../core/async/call.ts';
 import { untilAborted } from '../../core/async/promises.ts';
-import type { Actor } from '../../core/names/names.ts';
 import { viewOfMount } from '../../core/ports/fleet.ts';
 import type { ThreadedSurface } from '../../core/ports/surface.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
 import { type AlertChannel, identifyMount, type TaskContext, type Watcher } from '../../features/tasks.ts';
+import type { SlackAdapter } from '../../interfaces/slack/connect.ts';
 import { metadataCacheOf } from '../../keys/catalog/metadata-cache.ts';
 import { mentionedUsers, usersWith } from '../../setup/config/load.ts';
 import { Configuration } from '../../setup/config/schema/schema.ts';
@@ -25,18 +25,18 @@ import { type ErasureOptions, watchErasedRecords } from '../../workflows/todo/er
 import { readUnexpectedFailures } from '../../workflows/todo/read.ts';
 import type { Parts } from '../assemble.ts';
 import type { StartOptions } from '../connect/adapters.ts';
+import type { Messaging } from '../connect/messaging.ts';
 import { featureParts, features } from '../features.ts';
+import { sendToAlertmanagers } from './alertmanager.ts';
 import { NewEntryWatch } from './new-entries/watch.ts';
 import { startWatch, type Watch } from './run.ts';
 import { scheduleLoops } from './schedule.ts';
 import { type WelcomeOptions, welcomeAdmins } from './welcome.ts';
 
-interface Surfaces extends Pick<TaskContext, 'cards' | 'refreshHomes'> {
-  readonly isConnected: () => boolean;
-  readonly checkConnections: (countPods: () => Promise<number>) => Promise<void>;
-  /** Returns the actor if the user is currently a full member of the workspace. */
-  readonly checkMember: (user: string) => Promise<Actor>;
-  /** Posts alerts to Slack. */
+interface Surfaces
+  extends Pick<TaskContext, 'cards' | 'refreshHomes'>,
+    Pick<Messaging, 'slack' | 'alertmanagers' | 'notices'> {
+  /** Posts alerts. */
   readonly threads: ThreadedSurface;
 }
 
@@ -51,9 +51,10 @@ export function startConfiguredWatch(
   const { configuration } = loaded;
   const { records, operations, gitops, freezes, kubernetes, dispatcher } = parts;
   const { fleet } = parts.home;
+  const { slack } = surfaces;
   const channel = alertChannelOf(configuration);
   // Without a channel, only an installation that greets its admins sends them a direct message.
-  const [admin] = configuration.welcome ? usersWith('inspect', configuration) : [];
+  const [admin] = configuration.welcome && slack ? usersWith('inspect', configuration) : [];
   const shared = {
     ...featureParts,
     ...surfaces,
@@ -78,7 +79,7 @@ export function startConfiguredWatch(
     }),
     signals: {},
   };
-  const isReady = (): boolean => surfaces.isConnected() && kubernetes.cluster.health().ready;
+  const isReady = (): boolean => slack?.health().connections !== 0 && kubernetes.cluster.health().ready;
   /** A bot that can't find its own pod may have any number of replicas. */
   async function countPods(call: Call): Promise<number> {
     const pods = await kubernetes.workloads.pods({ namespace: configuration.kubernetes.namespace }, call);
@@ -97,8 +98,11 @@ export function startConfiguredWatch(
     quietHours: configuration.slack?.quietHours,
     tasks(leading) {
       const context = { ...shared, ...leading };
+      const ofFeatures = features.flatMap(({ tasks }) => tasks?.(context) ?? []);
+      const { owner, connections } = parts;
       return [
-        ...features.flatMap(({ tasks }) => tasks?.(context) ?? []),
+        ...ofFeatures,
+        ...sendToAlertmanagers({ ...context, owner, productOf: connections.productOf }, ofFeatures),
         ...scheduleLoops(context),
         ...channelTasks(context),
         ...erasureLoops(context),
@@ -107,9 +111,10 @@ export function startConfiguredWatch(
           everyMs: 2 * 60_000,
           timeoutMs: undefined,
           isLeader: () => true,
-          work: (call) =>
+          work: async (call) =>
+            slack &&
             untilAborted(
-              surfaces.checkConnections(() => countPods(call)),
+              slack.checkConnections(() => countPods(call)),
               call.signal,
             ),
         }),
@@ -122,14 +127,15 @@ export function startConfiguredWatch(
 function alertChannelOf(configuration: Configuration): AlertChannel | undefined {
   const { alerts } = configuration;
   if (alerts === undefined) return undefined;
+  const timing = { weekly: alerts.reminders, pollMs: alerts.pollSeconds * 1000 };
+  if (alerts.channel === undefined) return { ...timing, place: { surface: 'none' }, mention: [] };
   const mention = mentionedUsers(configuration);
   const [first] = mention;
   return {
+    ...timing,
     // If the bot can't post in the channel, it sends a direct message to the first of these users.
     place: { surface: 'slack', channel: alerts.channel, ...(first === undefined ? {} : { user: first }) },
     mention: mention.map((id) => ({ id, name: id, surface: 'slack' })),
-    weekly: alerts.reminders,
-    pollMs: alerts.pollSeconds * 1000,
   };
 }
 
@@ -160,7 +166,7 @@ function erasureLoops(context: TaskContext): readonly Loop[] {
 
 /** The worker's upkeep, and the greeting, which waits for its first tests. */
 function workerLoops(
-  context: TaskContext & Pick<WelcomeOptions, 'dispatcher' | 'checkMember' | 'isReady'>,
+  context: TaskContext & Pick<WelcomeOptions, 'dispatcher' | 'isReady'> & Pick<Surfaces, 'slack'>,
 ): readonly Loop[] {
   const { configuration, records, freezes, channel, surface, cards, isLeader, isReady, clock } = context;
   const createDataCheck = createDataChecks({ records, clock });
@@ -182,10 +188,11 @@ function workerLoops(
   });
   const alert: DailyTestOptions['alert'] =
     channel && ((card, call) => surface.show(channel.place, card, call));
-  const greet = (): Loop =>
+  const greet = ({ checkMember }: Pick<SlackAdapter, 'checkMember'>): Loop =>
     welcomeAdmins(
       {
         ...context,
+        checkMember,
         users: usersWith('inspect', configuration),
         surface: cards,
         isReady: () => isReady() && newEntries.hasTested(),
@@ -197,6 +204,6 @@ function workerLoops(
     // Two tests of a new check at once would count two refused logins as one.
     ...dailyLoginTestLoops({ ...upkeep, alert }, () => isLeader() && newEntries.hasTested()),
     ...newEntries.loops(isLeader),
-    ...(configuration.welcome ? [greet()] : []),
+    ...(configuration.welcome && context.slack ? [greet(context.slack)] : []),
   ];
 }

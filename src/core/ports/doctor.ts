@@ -18,6 +18,7 @@ export interface DoctorCheck {
 export const areas = [
   'Configuration',
   'Slack',
+  'Alertmanager',
   'Vault',
   'Kubernetes',
   'External Secrets',

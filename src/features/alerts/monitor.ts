@@ -3,6 +3,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { everyWhileLeading, type LeaderTask, type Loop } from '../../engine/loops.ts';
 import type { Incidents } from '../../workflows/health/incident.ts';
+import type { IncidentReports } from '../../workflows/health/incident-report.ts';
 import { IncidentStore, type IncidentStoreOptions } from './incident-store.ts';
 
 export interface Decision<State, Memory = undefined> {
@@ -19,7 +20,7 @@ export interface Sample<State, Seen, Memory = undefined> extends Decision<State,
 }
 
 export interface MonitorOptions<State extends Incidents, Seen, Memory = undefined>
-  extends IncidentStoreOptions<State>,
+  extends Omit<IncidentStoreOptions<State>, 'isSingle'>,
     Pick<LeaderTask, 'everyMs' | 'timeoutMs' | 'isFixedRate' | 'forget'> {
   /** Names the loops, for example "seal". */
   readonly subject: string;
@@ -27,7 +28,10 @@ export interface MonitorOptions<State extends Incidents, Seen, Memory = undefine
   readonly observe: (call: Call, state: State) => Promise<Seen | undefined>;
   /** Returns the incidents that should be open now. It does no I/O. */
   readonly decide: (sample: Sample<State, Seen, Memory>) => Decision<State, Memory>;
-  /** Whether to keep monitoring while no leader can be elected. Default: only the elected leader monitors. */
+  /**
+   * Whether to keep monitoring while no leader can be elected. Such a monitor may only have one open incident.
+   * Default: only the elected leader monitors.
+   */
   readonly runsAlone?: boolean;
   readonly onDecided?: (before: State, after: State) => void;
 }
@@ -42,7 +46,7 @@ export class Monitor<State extends Incidents, Seen, Memory = undefined> {
 
   constructor(options: MonitorOptions<State, Seen, Memory>) {
     this.#options = options;
-    this.store = new IncidentStore(options);
+    this.store = new IncidentStore({ ...options, isSingle: options.runsAlone });
   }
 
   loops(): readonly Loop[] {
@@ -67,6 +71,10 @@ export class Monitor<State extends Incidents, Seen, Memory = undefined> {
   /** The latest observation. Undefined unless this pod is monitoring. */
   get seen(): Seen | undefined {
     return this.isRunning() ? this.#seen : undefined;
+  }
+
+  reports(): IncidentReports {
+    return this.store.reports(this.seen !== undefined);
   }
 
   /** Observes and decides once, or joins the check that is running. */

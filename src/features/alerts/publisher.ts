@@ -88,6 +88,7 @@ export class IncidentPublisher<S extends Incidents> {
   }
 
   async #publishOne(number: number, signal: AbortSignal): Promise<void> {
+    if (this.#options.place['surface'] === 'none') return this.#dropIfEnded(number);
     await this.#postOnce(number, signal);
     await this.#edit(number, false, signal);
     for (let next = this.#find(number); next?.messageRef !== undefined; next = this.#find(number)) {
@@ -104,6 +105,12 @@ export class IncidentPublisher<S extends Incidents> {
     await this.#edit(number, true, signal);
     this.#lastCards.delete(number);
     this.#state.update((state) => removeIncident(state, number));
+  }
+
+  /** Without a Slack channel, there is no message to finish first. */
+  #dropIfEnded(number: number): void {
+    if (this.#find(number)?.endedAt !== undefined)
+      this.#state.update((state) => removeIncident(state, number));
   }
 
   async #postOnce(number: number, signal: AbortSignal): Promise<void> {

@@ -9,12 +9,11 @@ import { type FleetMount, viewOfMount } from '../../core/ports/fleet.ts';
 import type { Fleet } from '../../engine/operation.ts';
 import { findMissingKeys } from '../../keys/selection/missing.ts';
 import { maxSnapshotAge } from '../../setup/config/load.ts';
+import { failingMsOf } from '../../setup/config/schema/alerts.ts';
 import { comesFromGit } from '../../workflows/new-values/alert.ts';
 import type { TaskContext, WatchedMount, Watcher } from '../tasks.ts';
 import { watchForLostData } from './data/watch.ts';
 import { type MountOptions, watchAlerts } from './watch.ts';
-
-const defaultFailingSeconds = 60;
 
 const snapshotPollMs = 60_000;
 
@@ -33,7 +32,7 @@ export function watchConfiguredAlerts({ channel, ...context }: TaskContext): Wat
     ...context,
     ...channel,
     stableMs: alerts.calmSeconds * 1000,
-    failingMs: (alerts.failingSeconds ?? defaultFailingSeconds) * 1000,
+    failingMs: failingMsOf(alerts),
     snapshots: snapshots && { snapshots, pollMs: snapshotPollMs, rules },
     optionsOf: (mount) => ({
       ...mountOptions(mounts[fleet.mounts.indexOf(mount)] as WatchedMount, context.clock),

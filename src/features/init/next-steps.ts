@@ -1,8 +1,8 @@
 /** Tells the user what is left to do after `init`. */
 
 import { plainText } from '../../core/cards/card.ts';
+import { sanitise } from '../../core/sanitize.ts';
 import { count, listInProse } from '../../core/text.ts';
-import { sanitise } from '../../interfaces/terminal/render-card.ts';
 import { checkApprovers } from '../../setup/config/doctor.ts';
 import type { Configuration } from '../../setup/config/schema/schema.ts';
 import { installedCli, tokensSecretName } from '../../setup/release.ts';

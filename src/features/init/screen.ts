@@ -1,7 +1,7 @@
 /** Fits text to a terminal of the default size. */
 
+import { sanitise } from '../../core/sanitize.ts';
 import { wrap } from '../../interfaces/terminal/help-text.ts';
-import { sanitise } from '../../interfaces/terminal/render-card.ts';
 
 export const screen = { columns: 80, rows: 24 } as const;
 

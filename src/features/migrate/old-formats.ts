@@ -8,8 +8,8 @@
 import { z } from 'zod';
 import { BranchName, RepoPath } from '../../core/names/git.ts';
 import { KeyName, Namespace, ResourceName, VaultPath } from '../../core/names/names.ts';
+import { sanitise } from '../../core/sanitize.ts';
 import { FreezeScope } from '../../engine/permissions/freeze-scope.ts';
-import { sanitise } from '../../interfaces/terminal/render-card.ts';
 import { alphabets, maxValueLength, recipeProblem, valueKinds } from '../../keys/values/generate.ts';
 import { keyPairKinds } from '../../keys/values/key-pairs.ts';
 import { categories } from '../../repository/manifests.ts';

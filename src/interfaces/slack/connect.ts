@@ -61,7 +61,7 @@ export interface SlackAdapter {
   /** Updates `isAppShared`, so call it every few minutes. Changes nothing if Slack doesn't answer. */
   checkConnections(countPods: () => Promise<number>): Promise<void>;
   /** Returns the actor if the user is currently a full member. Throws not-permitted, slack-unreachable. */
-  checkMember(user: string): Promise<Actor>;
+  readonly checkMember: (user: string) => Promise<Actor>;
 }
 
 export interface SlackHealth {

@@ -2,7 +2,7 @@
 
 import { exportedKeys } from '../../core/result/keys.ts';
 import type { ResultEntry } from '../../core/result/schema.ts';
-import { sanitise } from './render-card.ts';
+import { sanitise } from '../../core/sanitize.ts';
 
 type Key = ResultEntry<'keys'>;
 

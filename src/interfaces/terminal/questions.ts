@@ -2,9 +2,10 @@
 
 import type { Card } from '../../core/cards/card.ts';
 import type { Clock } from '../../core/clock.ts';
+import { sanitise } from '../../core/sanitize.ts';
 import { LineReader, type LineSource } from './line-reader.ts';
 import { discardedNotice, type QuietInput } from './quiet-input.ts';
-import { renderCard, sanitise, type TerminalStyle } from './render-card.ts';
+import { renderCard, type TerminalStyle } from './render-card.ts';
 
 /** No question has a default that changes something, so an early Enter is harmless. */
 export interface Questions {

@@ -10,6 +10,7 @@ import {
   type Table,
 } from '../../core/cards/card.ts';
 import { mapTexts, renderBotCommandsInCard } from '../../core/cards/commands.ts';
+import { sanitise } from '../../core/sanitize.ts';
 import { describeDuration } from '../../core/time.ts';
 import { type UsedCluster, withOwnContext } from './own-context.ts';
 import { withOwnProgram } from './own-program.ts';
@@ -121,23 +122,4 @@ function titleLine(card: Card, { colours }: TerminalStyle): string {
   const askedBy = card.askedBy === undefined ? '' : sanitise(`   asked by @${card.askedBy.name}`);
   const code = colourCodes[card.state];
   return colours && code !== 0 ? `\u001b[${code}m${title}\u001b[0m${askedBy}` : `${title}${askedBy}`;
-}
-
-/**
- * Control and formatting characters. Threat: text from the cluster, Vault or the requester could move the cursor,
- * recolour earlier output, forge lines or reverse the reading direction.
- */
-const unsafeCharacters = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/gu;
-
-/** Replaces unsafe characters with a dot. */
-export function sanitise(line: string): string {
-  return line.replace(unsafeCharacters, '·');
-}
-
-/** Escapes the unsafe characters that `JSON.stringify` lets through. The parsed data stays the same. */
-export function sanitiseJson(json: string): string {
-  const escapeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return json.replace(unsafeCharacters, (found) =>
-    found === '\n' ? found : found.replace(/./gs, escapeUnit),
-  );
 }

@@ -3,7 +3,8 @@
 import { type Card, plainText, stepMark } from '../../core/cards/card.ts';
 import { renderShellCommand } from '../../core/cards/shell-command.ts';
 import type { OperationSurface } from '../../core/ports/surface.ts';
-import { renderCard, sanitise, type TerminalStyle } from './render-card.ts';
+import { sanitise } from '../../core/sanitize.ts';
+import { renderCard, type TerminalStyle } from './render-card.ts';
 
 export interface Output {
   readonly style: TerminalStyle;

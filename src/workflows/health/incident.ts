@@ -54,7 +54,7 @@ export interface Incidents {
   /** The number of the latest incident. */
   readonly last: number;
   /** The incidents that are open or not fully published, oldest first. */
-  readonly incidents: readonly PublishableIncident[];
+  readonly incidents: readonly (PublishableIncident & { readonly calmSince?: string | undefined })[];
 }
 
 export interface IncidentRules {

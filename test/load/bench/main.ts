@@ -9,6 +9,7 @@ import { buildBundle } from './build-bundle.ts';
 import { describeLoad, describeMachine } from './describe-machine.ts';
 import { measureAcknowledgement } from './measure-acknowledgement.ts';
 import { measureAgainst } from './measure-against.ts';
+import { measureAlertmanager } from './measure-alertmanager.ts';
 import { measureFullCache } from './measure-cache.ts';
 import { measureCli } from './measure-cli.ts';
 import { measureClusters } from './measure-clusters.ts';
@@ -82,6 +83,7 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   'real-sync': () => withRealServers(measureGrowth),
   'real-database': measureDatabases,
   'real-alerts': measureDetection,
+  'real-alertmanager': () => measureAlertmanager(bundle()),
   'real-outages': measureOutages,
   'real-normal-life': measureNormalLife,
   'real-resync': measureHealing,

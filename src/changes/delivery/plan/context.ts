@@ -24,7 +24,10 @@ export type PlanContext = Pick<
   | 'view'
   | 'fleet'
   | 'records'
->;
+> & {
+  /** Set for a scheduled rotation, for which no script waits, whoever set the schedule. */
+  readonly isScheduled?: boolean;
+};
 
 type RunningContext = Context & Pick<PlanContext, 'records'>;
 

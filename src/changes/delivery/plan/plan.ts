@@ -143,14 +143,15 @@ function readersToSync(
 }
 
 function timeLimitsOf(
-  { settings, actor }: PlanContext,
+  { settings, actor, isScheduled }: PlanContext,
   isAccepted: boolean | undefined,
 ): Pick<DeliveryState, 'syncMs' | 'rolloutMs' | 'endsOutagesEarly' | 'settleMs' | 'watchMs'> {
+  // A script's exit code mustn't depend on how quickly an app happened to start last time.
+  const isScript = actor.surface !== 'slack' && isScheduled !== true;
   return {
     syncMs: settings.syncSeconds * 1000,
     rolloutMs: settings.rolloutSeconds * 1000,
-    // A script's exit code mustn't depend on how quickly an app happened to start last time.
-    ...(settings.endsOutagesEarly && actor.surface === 'slack' && !isAccepted && { endsOutagesEarly: true }),
+    ...(settings.endsOutagesEarly && !isScript && !isAccepted && { endsOutagesEarly: true }),
     settleMs: settings.settleSeconds * 1000,
     watchMs: settings.watchSeconds * 1000,
   };

@@ -18,6 +18,7 @@ export function monitorApiServer(
   return new Monitor<ApiServerState, ApiServerObservation>({
     ...withClusterTiming(options),
     subject: 'API server',
+    alertname: 'ChatelaineApiServer',
     runsAlone: true,
     record: { name: 'api-server', empty: { last: 0, incidents: [] } },
     sharedName: ({ id }) => id,

@@ -16,6 +16,7 @@ export function monitorClusters(
   const monitor: Monitor<ClusterState, ClusterObservation> = new Monitor({
     ...withClusterTiming(options),
     subject: 'cluster',
+    alertname: 'ChatelaineCluster',
     async observe() {
       if (options.apiServerOutage() !== undefined) return undefined;
       const at = options.clock.now();

@@ -34,6 +34,7 @@ export function monitorData(
   const monitor = new Monitor<DataState, DataObservation>({
     ...withClusterTiming(options),
     subject: 'Vault data',
+    alertname: 'ChatelaineVaultData',
     // The all-clear after a seal waits for this monitor.
     runsAlone: true,
     timeoutMs: dataCheckTimeoutMs,

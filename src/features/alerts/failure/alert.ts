@@ -25,6 +25,7 @@ export function monitorFailures(
   const monitor = new Monitor<FailureState, ObservedFailures>({
     ...withClusterTiming(options),
     subject: 'ExternalSecret',
+    alertname: 'ChatelaineExternalSecrets',
     observe: (call, state) => observer.observe(call, state),
     decide: (sample) => decideFailures(sample, options.rules, options.chain()),
     forget: () => {

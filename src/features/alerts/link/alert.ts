@@ -23,6 +23,7 @@ export function monitorSync(
   return new Monitor({
     ...linkOptions(options, mounts),
     subject: 'External Secrets',
+    alertname: 'ChatelaineSync',
     observe: (call) => observeSync(mounts, call),
     decide: (sample) => decideSync(sample, options.rules, options.chain()),
     record: linkRecord,
@@ -38,6 +39,7 @@ export function monitorCertificates(
   return new Monitor({
     ...linkOptions(options),
     subject: 'Vault certificate',
+    alertname: 'ChatelaineVaultCertificate',
     observe: async (): Promise<readonly ObservedCertificate[]> =>
       vaults.map(({ name, shownName, vault }) => ({
         name,

@@ -30,6 +30,7 @@ export function monitorMembers(
   const monitor: Monitor<MemberState, MemberObservation> = new Monitor({
     ...options,
     subject: 'Raft member',
+    alertname: 'ChatelaineVaultMembers',
     everyMs,
     timeoutMs: 15_000,
     async observe(call, { incidents }) {

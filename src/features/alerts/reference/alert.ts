@@ -17,6 +17,7 @@ export function monitorReferences(
   const monitor: Monitor<ReferenceState, ObservedReferences> = new Monitor({
     ...withClusterTiming(options),
     subject: 'workload',
+    alertname: 'ChatelaineMissingKey',
     observe: (call) =>
       observeReferences(sources, monitor.seen, {
         at: clock.now(),

@@ -27,6 +27,7 @@ export function monitorRestarts(
   return new Monitor({
     ...options,
     subject: 'restart',
+    alertname: 'ChatelaineVaultRestarts',
     everyMs: options.pollMs,
     timeoutMs: undefined,
     observe,

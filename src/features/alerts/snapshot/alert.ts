@@ -24,6 +24,7 @@ export function monitorSnapshots(
   return new Monitor({
     ...options,
     subject: 'snapshot',
+    alertname: 'ChatelaineSnapshots',
     pollMs,
     everyMs: pollMs,
     timeoutMs: 15_000,

@@ -23,6 +23,7 @@ export function watchNewApps({ channel, mounts, ...context }: TaskContext): read
   return [...watches.values()].map(({ store }) => ({
     loops: () => store.loops('messages about new apps'),
     problems: () => store.problems(),
+    reports: () => store.reports(),
     flush: (signal) => store.flush(signal),
   }));
 }

@@ -1,11 +1,10 @@
 /** Gets answers to questions, from the terminal or from an answers file. */
 
 import { ChatelaineError } from '../../../core/errors.ts';
-import { oneLine } from '../../../core/sanitize.ts';
+import { oneLine, sanitise } from '../../../core/sanitize.ts';
 import { SecretValue } from '../../../core/secret-value.ts';
 import { count } from '../../../core/text.ts';
 import { LineReader, type LineSource } from '../../../interfaces/terminal/line-reader.ts';
-import { sanitise } from '../../../interfaces/terminal/render-card.ts';
 import { describeReadError } from '../../../setup/config/checked-file.ts';
 import type { SecretSource } from '../../../setup/config/schema/fields.ts';
 import type { Answers, SecretKey, TextKey } from './answers.ts';

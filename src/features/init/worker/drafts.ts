@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { stringify } from 'yaml';
-import { sanitise } from '../../../interfaces/terminal/render-card.ts';
+import { sanitise } from '../../../core/sanitize.ts';
 import {
   detectEol,
   findPair,

@@ -5,11 +5,12 @@ import { z } from 'zod';
 import { plainText } from '../../../core/cards/card.ts';
 import { packagedFilesNote } from '../../../core/cards/packaged-files.ts';
 import type { CommandResult, ResultEntry } from '../../../core/result/schema.ts';
+import { sanitise } from '../../../core/sanitize.ts';
 import { count } from '../../../core/text.ts';
 import { fieldsOf } from '../../dispatcher/arguments/fields.ts';
 import { type Command, isReadOnly } from '../../dispatcher/command.ts';
 import { describeField } from '../../dispatcher/help.ts';
-import { renderCard, sanitise } from '../render-card.ts';
+import { renderCard } from '../render-card.ts';
 import { exitCodeOf, exitCodes, type Report } from '../result.ts';
 
 function toolName({ name }: Command): string {

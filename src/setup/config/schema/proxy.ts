@@ -11,7 +11,7 @@ export const ProxySection = z.strictObject({
     description: 'Source of `USERNAME:PASSWORD` for the proxy: `file: /path` or `env: NAME`.',
   }),
   for: z
-    .array(z.enum(['slack', 'git', 'vault', 'issuers']))
+    .array(z.enum(['slack', 'git', 'vault', 'issuers', 'alertmanager']))
     .min(1)
     .default(['slack', 'git'])
     .meta({

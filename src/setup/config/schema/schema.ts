@@ -66,7 +66,8 @@ const Limits = z
 
 export const Configuration = z.strictObject({
   slack: SlackSection.optional().meta({
-    description: 'Slack connection. If unset, only the CLI is available.',
+    description:
+      'Slack connection. If unset, people use the CLI and MCP, and the bot needs `alerts.alertmanager`.',
   }),
   vault: VaultSection.meta({
     description: 'Connection to the Vault or OpenBao server that stores the secrets',

@@ -166,7 +166,12 @@ async function planWave(context: StepContext<BatchState>, size: number): Promise
       const planner = isScheduled(batch) ? planScheduledItem : planRequestedItem;
       if (earlier === undefined) {
         const settings = settingsFor(item, batch);
-        const planned = await planner({ ...planning, settings }, item, batch, context.answers);
+        const planned = await planner(
+          { ...planning, settings, isScheduled: isScheduled(batch) },
+          item,
+          batch,
+          context.answers,
+        );
         const restarted = planned.state.consumers.filter(isUnfinished);
         const budgets = await findBudgets(context, size > 1 ? restarted : []);
         return { ...planned, item, index, budgets: [...budgets.values()] };

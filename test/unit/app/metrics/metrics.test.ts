@@ -5,7 +5,13 @@ import { createMetrics, type ReplicaState } from '../../../../src/app/metrics/me
 import { type WorkCount, workReadings } from '../../../../src/workflows/todo/count.ts';
 import { parseMetrics } from '../../../support/parse-metrics.ts';
 
-const leader: ReplicaState = { isReady: true, isLeader: true, slackConnections: 2, readings: {} };
+const leader: ReplicaState = {
+  isReady: true,
+  isLeader: true,
+  slackConnections: 2,
+  hasSlackAlerts: true,
+  readings: {},
+};
 const since = '2026-12-22T00:00:00.000Z';
 
 describe('metrics', () => {
@@ -13,7 +19,7 @@ describe('metrics', () => {
 
   async function valuesOf(readings: ReplicaState['readings']): Promise<Readonly<Record<string, number>>> {
     const { samples } = parseMetrics(await metrics.read({ ...leader, readings }));
-    const ofReplica = /_(?:ready|connections|rejected|leader|total|bucket|sum|count)$/;
+    const ofReplica = /_(?:ready|connections|rejected|routes|leader|total|bucket|sum|count)$/;
     return Object.fromEntries(
       samples.filter(({ name }) => !ofReplica.test(name)).map(({ series, value }) => [series, value]),
     );
@@ -34,6 +40,18 @@ describe('metrics', () => {
       chatelaine_last_good_snapshot_timestamp_seconds: Date.parse(since) / 1000,
     });
     expect(await valuesOf({})).toEqual({});
+  });
+
+  test.each([
+    [{}, 1],
+    [{ readings: { workingAlertmanagers: 2 } }, 3],
+    [{ slackConnections: 0, readings: { workingAlertmanagers: 1 } }, 1],
+    [{ isSlackTokenRejected: true }, 0],
+    [{ hasSlackAlerts: false, readings: { workingAlertmanagers: 0 } }, 0],
+    [{ isLeader: false }, undefined],
+  ])('count the working routes for alerts with %j', async (state, routes) => {
+    const { samples } = parseMetrics(await metrics.read({ ...leader, ...state }));
+    expect(samples.find(({ name }) => name === 'chatelaine_alert_routes')?.value).toBe(routes);
   });
 
   test('count the to-do list by kind, and give its earliest expiry', async () => {
@@ -85,9 +103,10 @@ describe('metrics', () => {
       join(import.meta.dirname, '../../../../manifests/chart/files/alerts.yaml'),
       'utf8',
     );
-    expect(text).toMatch(/ChatelaineSilent\n.* or max\(chatelaine_slack_token_rejected\) == 1/);
+    expect(text).toMatch(/ChatelaineSilent\n.* or max\(chatelaine_alert_routes\) == 0/);
     const scraped = await metrics.read({ ...leader, isSlackTokenRejected: true });
     expect(scraped).toContain('chatelaine_slack_token_rejected 1');
+    expect(scraped).toContain('chatelaine_alert_routes 0');
   });
 
   test('of each cluster and Vault are all on the dashboard', async () => {

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { waitUntil } from '../../../../../src/core/async/poll.ts';
+import { startDueRotations } from '../../../../../src/workflows/rotation/schedule/schedule.ts';
 import { openWithApp } from '../../../../support/fake-app-issuer.ts';
 import type { FakeCluster } from '../../../../support/fake-cluster.ts';
 import { fastClock } from '../../../../support/fast-clock.ts';
-import { admin, openHarness, shell } from '../../../../support/harness.ts';
+import { admin, nightContext, openHarness, shell } from '../../../../support/harness.ts';
 
 const options = { settings: { endsOutagesEarly: true, rolloutSeconds: 600 } };
 
@@ -36,4 +37,15 @@ test.concurrent.each([
   const harness = open();
   slowDownStart(harness.cluster);
   expect((await harness.ask('secret rotate media/jellyfin api-key', actor)).state).toBe(state);
+});
+
+test.concurrent('a schedule that the CLI has set gives up as early as any other', async () => {
+  const harness = openHarness(options);
+  slowDownStart(harness.cluster);
+  const night = nightContext(harness);
+  const settings = { ...night.settings, ...options.settings };
+  const due = [
+    { path: 'media/jellyfin', key: 'api-key', names: ['media/jellyfin'], days: 30, last: '', due: '' },
+  ];
+  expect(await startDueRotations({ ...night, settings, actor: shell }, due)).toBe('stopped');
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { type KeyName, RoleName, VaultMount } from '../../../../../src/core/names/names.ts';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
-import { type Harness, mediaPerson, openHarness, shell } from '../../../../support/harness.ts';
+import { grant, type Harness, mediaPerson, openHarness, shell } from '../../../../support/harness.ts';
 import { expectUntouched, wordsOf } from '../../../../support/read-card.ts';
 
 describe('secret policy', () => {
@@ -54,6 +54,16 @@ describe('secret policy', () => {
       state: 'warning',
       title: 'media/jellyfin now has a rotation reminder every 30 days',
     });
+  });
+
+  test.each([
+    ['the CLI', shell, true],
+    ['an agent', { ...shell, id: 'agent' }, false],
+  ])('without an alerts channel, %s is asked to schedule a rotation', async (_, actor, isAllowed) => {
+    const grants = [grant(0, actor.id, ['admin'], ['*'])];
+    const harness = openHarness({ alerts: {}, grants });
+    const card = await harness.ask('secret policy media/jellyfin --every 30d --auto', actor);
+    expect(wordsOf(card).includes('will be rotated automatically')).toBe(isAllowed);
   });
 
   test('requires its own permission', async () => {

@@ -1,0 +1,160 @@
+/** Keeps the alerts in one Alertmanager equal to the open incidents, and sends it the notices. */
+
+import type { Call } from '../../core/async/call.ts';
+import type { Clock } from '../../core/clock.ts';
+import { isKnownError } from '../../core/errors.ts';
+import type { Log } from '../../core/log.ts';
+import type { Alert, Alertmanager } from '../../core/ports/alertmanager.ts';
+import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
+import type { IncidentReport, IncidentReports } from '../../workflows/health/incident-report.ts';
+import {
+  type AlertContext,
+  alertsWhileOpen,
+  ended,
+  expiredNotices,
+  isAbout,
+  isNotice,
+  jobLabel,
+  labelOf,
+  noticeAlert,
+  untracked,
+} from './alerts.ts';
+import type { Notice, Notices } from './notices.ts';
+
+export interface SenderOptions extends Pick<AlertContext, 'labels' | 'render'> {
+  readonly reports: () => IncidentReports;
+  readonly notices: Pick<Notices, 'all'>;
+  /** The same for all pods of an installation. Undefined until this pod has reached the API server. */
+  readonly installation: () => string | undefined;
+  /** Identifies this process, and stands in for the installation until that is known. */
+  readonly owner: string;
+  /** How long a new leader may need to notice a problem that the last one didn't save. */
+  readonly failingMs: number;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** Alertmanager keeps alerts only in memory, so it has them again this long after a restart. */
+const refreshMs = 30_000;
+
+const retryMs = 3_000;
+
+/** It stores nothing: Alertmanager's own list shows what an earlier pod has sent. Every pod runs one. */
+export class AlertSender {
+  readonly #alertmanager: Alertmanager;
+  readonly #options: SenderOptions;
+  readonly #sentNotices = new WeakSet<Notice>();
+  #sent = '';
+  #dueAt = Number.NEGATIVE_INFINITY;
+  #problem: string | undefined;
+  /** The incidents whose end was sent. If their alert fires again, another pod sees the problem, and may be right. */
+  #ended: ReadonlySet<string> = new Set();
+  /** When this pod first saw each alert that it has no incident for, since that was last refreshed. */
+  #unknownSince: ReadonlyMap<string, number> = new Map();
+
+  constructor(alertmanager: Alertmanager, options: SenderOptions) {
+    this.#alertmanager = alertmanager;
+    this.#options = options;
+  }
+
+  loops(): readonly Loop[] {
+    const name = `sending alerts to ${this.#alertmanager.url}`;
+    const work = (call: Call): Promise<void> => this.check(call);
+    return [
+      everyWhileLeading(this.#options, {
+        name,
+        everyMs: 500,
+        timeoutMs: undefined,
+        isLeader: () => true,
+        work,
+      }),
+    ];
+  }
+
+  problems(): readonly string[] {
+    return this.#problem === undefined ? [] : [this.#problem];
+  }
+
+  /** Never throws. */
+  async flush(signal: AbortSignal): Promise<void> {
+    if (this.#hasNews()) await this.#send({ signal, requestId: 'alertmanager' }).catch(() => undefined);
+  }
+
+  /** Throws alertmanager-unreachable. */
+  async check(call: Call): Promise<void> {
+    const { clock } = this.#options;
+    if (clock.monotonic() < this.#dueAt && (this.#problem !== undefined || !this.#hasNews())) return;
+    try {
+      await this.#send(call);
+      [this.#problem, this.#dueAt] = [undefined, clock.monotonic() + refreshMs];
+    } catch (error) {
+      if (isKnownError(error)) [this.#problem, this.#dueAt] = [error.problem, clock.monotonic() + retryMs];
+      throw error;
+    }
+  }
+
+  #hasNews(): boolean {
+    return this.#unsentNotices().length > 0 || summarise(this.#options.reports()) !== this.#sent;
+  }
+
+  #unsentNotices(): readonly Notice[] {
+    return this.#options.notices.all.filter((each) => !this.#sentNotices.has(each));
+  }
+
+  async #send(call: Call): Promise<void> {
+    const { labels, render, installation, owner } = this.#options;
+    const { alerts: firing, now } = await this.#alertmanager.list(jobLabel, call);
+    // Read after the wait, in which this pod may have lost the leadership.
+    const [reports, notices] = [this.#options.reports(), this.#unsentNotices()];
+    const installations = [labelOf(installation() ?? owner), labelOf(owner)] as const;
+    const context = { now, labels, render, installations };
+    const alerts = [
+      ...this.#incidentAlerts(reports, firing, context),
+      ...(reports.isComplete ? expiredNotices(firing, context) : []),
+      ...notices.map((each) => noticeAlert(each, context)),
+    ];
+    if (alerts.length > 0) await this.#alertmanager.post(alerts, call);
+    this.#sent = summarise(reports);
+    this.#ended = new Set(reports.incidents.filter(({ isOver }) => isOver).map(idOf));
+    for (const each of notices) this.#sentNotices.add(each);
+  }
+
+  #incidentAlerts(
+    { incidents, isComplete }: IncidentReports,
+    firing: readonly Alert[],
+    context: AlertContext,
+  ): readonly Alert[] {
+    const left = new Set(firing.filter((each) => !isNotice(each)));
+    const take = (report: IncidentReport): readonly Alert[] =>
+      [...left].filter((each) => isAbout(report, each, context) && left.delete(each));
+    const open = incidents
+      .filter(({ isOver }) => !isOver)
+      .flatMap((report) => alertsWhileOpen(report, take(report), context));
+    const over = incidents
+      .filter((report) => report.isOver && !this.#ended.has(idOf(report)))
+      .toReversed()
+      .flatMap((report) => take(report).map((each) => ended(each, report.card, context)));
+    // Only the leader knows all incidents. No other pod can end an alert that this one sent under its own name.
+    const judged = context.installations.slice(isComplete ? 0 : 1);
+    const unknown = [...left].filter(({ labels }) => judged.includes(labels['installation'] ?? ''));
+    return [...open, ...over, ...this.#abandoned(unknown).map((each) => untracked(each, context))];
+  }
+
+  /** A pod that has lost the API server reports for itself, so an alert is only abandoned if nobody refreshes it. */
+  #abandoned(unknown: readonly Alert[]): readonly Alert[] {
+    const { clock, failingMs } = this.#options;
+    const now = clock.monotonic();
+    const keyOf = ({ labels, endsAt }: Alert): string => JSON.stringify([labels, endsAt]);
+    const sinceOf = (alert: Alert): number => this.#unknownSince.get(keyOf(alert)) ?? now;
+    this.#unknownSince = new Map(unknown.map((each) => [keyOf(each), sinceOf(each)]));
+    return unknown.filter((each) => now - sinceOf(each) >= failingMs + 2 * refreshMs);
+  }
+}
+
+function idOf({ alertname, source, number, since }: IncidentReport): string {
+  return JSON.stringify([alertname, source, number, since]);
+}
+
+function summarise({ incidents }: IncidentReports): string {
+  return JSON.stringify(incidents.map((each) => (each.isOver ? idOf(each) : each)));
+}

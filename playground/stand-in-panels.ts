@@ -91,6 +91,9 @@ function secretRows({ vault }: World): readonly PanelRow[] {
       label: `kv/${path}`,
       detail: `Readable: ${readable.toReversed().join(', ') || 'none'}`,
       ...(newest === undefined ? {} : { badge: { text: `v${newest.version}`, tone: 'quiet' as const } }),
+      ...(newest?.state === 'deleted' && {
+        actions: [{ id: 'undelete', label: 'Undelete', run: () => vault.undelete(path, newest.version) }],
+      }),
     };
   });
 }

@@ -59,6 +59,8 @@ export interface VaultStandIn {
   read(path: string, version?: number): ReadSecret | undefined;
   /** Writes a complete new version as another client, and returns its number. */
   write(path: string, data: Readonly<Record<string, unknown>>, who: string): number;
+  /** Restores a soft-deleted version, as `kv undelete` does. */
+  undelete(path: string, version: number): void;
   /** All stored versions, newest first, with who wrote them. */
   versions(path: string): readonly {
     readonly version: number;
@@ -191,7 +193,7 @@ function handleOf(server: VaultServer): Omit<VaultStandIn, keyof Addresses> {
 
 export type MountContents = Pick<
   VaultStandIn,
-  'list' | 'read' | 'write' | 'versions' | 'custom' | 'onChange'
+  'list' | 'read' | 'write' | 'undelete' | 'versions' | 'custom' | 'onChange'
 >;
 
 function contentsOf(store: KvStore): MountContents {
@@ -200,6 +202,7 @@ function contentsOf(store: KvStore): MountContents {
     read: (path, wanted) => store.read(path, wanted),
     write: (path, data, who) =>
       store.write(path, { data, cas: store.entry(path)?.current ?? 0, who }).version,
+    undelete: (path, version) => store.mark(path, [version], 'undeleted', 'kv undelete'),
     versions: (path) =>
       [...(store.entry(path)?.versions.values() ?? [])]
         .map((each) => ({

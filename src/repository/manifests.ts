@@ -11,7 +11,7 @@ import type {
   VaultPath,
 } from '../core/names/names.ts';
 import { fillPath, type PathTemplate } from '../core/names/path-templates.ts';
-import type { AppliedObject, Applier, DeployUnit, UnitName } from '../core/ports/deployer.ts';
+import type { AppliedObject, Applier, DeployUnit, UnitContents, UnitName } from '../core/ports/deployer.ts';
 import type { FolderEntry } from '../core/ports/git-host.ts';
 import type { SecretSync, Store } from '../core/ports/secret-sync.ts';
 import type { ProposedKey } from '../keys/values/sources.ts';
@@ -90,7 +90,10 @@ export interface Manifests {
   newCertificate(snapshot: RepositorySnapshot, request: NewCertificate): Promise<ManifestChange>;
   /** Plans a new object again on this commit, reusing the file text that was generated for an earlier commit. */
   writtenFile(snapshot: RepositorySnapshot, object: WrittenObject, text: string): Promise<ManifestChange>;
-  /** Removes a whole object. If it is alone in its file, also removes the file and its kustomization entry. */
+  /**
+   * Removes a whole object. If it is alone in its file, also removes the file and its kustomization entry. If it is all
+   * that a new app consists of, removes that app.
+   */
   remove(snapshot: RepositorySnapshot, object: ManifestName): Promise<ManifestChange>;
   /**
    * Searches for an object in the files of the Flux Kustomization or Argo CD Application that applied it, and near
@@ -133,6 +136,8 @@ export interface RepositorySnapshot {
   units(): Promise<readonly DeployUnit[]>;
   /** Whether a unit with this name exists, even one that doesn't build the branch. */
   hasUnit(unit: UnitName): Promise<boolean>;
+  /** What a unit has applied, and what depends on it. Undefined if it doesn't exist. */
+  contentsOf(unit: DeployUnit): Promise<UnitContents | undefined>;
   /** The unit that has applied an object; undefined if none has, or none is known. */
   appliedBy(object: AppliedObject): Promise<Applier | undefined>;
   /** The deploy units of this repository that build a directory, as their path or as one of their components. */
@@ -224,11 +229,14 @@ export interface PlannedObject extends ManifestName {
   readonly secret: ResourceName;
   /** The Flux Kustomization or Argo CD Application that builds the object's file. Absent if none is known. */
   readonly builtBy?: UnitName | undefined;
-  /** Set if the plan also adds the unit `builtBy`. */
+  /** Set if the plan also adds or removes the unit `builtBy`. */
   readonly declaration?: Declaration | undefined;
 }
 
-/** The file that defines a new Flux Kustomization or Argo CD Application, and the existing one that applies that file. */
+/**
+ * The file that defines a Flux Kustomization or Argo CD Application, and the one that applies that file. For a generated
+ * Application, they are its directory and its ApplicationSet.
+ */
 export interface Declaration {
   readonly path: string;
   readonly builtBy: UnitName;

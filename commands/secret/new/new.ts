@@ -186,7 +186,7 @@ const schema = z.object({
   confirm: z.boolean().optional().meta({
     title: 'Confirm',
     description:
-      'With --own-login, accept the offer of first values instead of choosing to copy them. Answers no finding',
+      'Use the values that Vault has kept for a removed secret or key. With --own-login, accept the offer of first values instead of choosing to copy them. Answers no finding',
     isAskedLater: true,
   }),
   ...firstValueFlags,

@@ -3,6 +3,7 @@
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card } from '../../../src/core/cards/card.ts';
 import { formatObjectName, VaultPath } from '../../../src/core/names/names.ts';
+import { listKeys } from '../../../src/core/text.ts';
 import type { Removal } from '../../../src/features/pull-requests/plan/removal.ts';
 import { proposalSubject } from '../../../src/workflows/proposals/proposal.ts';
 
@@ -17,7 +18,10 @@ export function previewCard(
     state: 'info',
     title: `Remove ${proposalSubject(progress)}? Nothing has changed yet`,
     fields: [
-      { label: 'Removes', value: `${progress.kind} ${progress.target}` },
+      {
+        label: 'Removes',
+        value: `${properties.length === 0 ? '' : `${listKeys(properties)} from `}${progress.kind} ${target}`,
+      },
       { label: 'In Git', value: files.map(({ path }) => path).join(', ') },
       {
         label: 'In Vault',

@@ -7,7 +7,7 @@ import { stringify } from 'yaml';
 import { certificateObjects } from '../../git-host/seed.ts';
 import { type JsonObject, type Manifest, objectAt } from '../api/kube-object.ts';
 import { seedHomelab } from '../seed.ts';
-import { argoCdNamespace, localServer } from './application.ts';
+import { argoCdNamespace, localServer, resourcesFinalizer } from './application.ts';
 
 type Files = Readonly<Record<string, string>>;
 
@@ -140,7 +140,9 @@ export function rootApplication(url: string): Manifest {
 }
 
 function argoObject(kind: string, name: string, spec: JsonObject): Manifest {
-  return { apiVersion: 'argoproj.io/v1alpha1', kind, metadata: { name, namespace: argoCdNamespace }, spec };
+  const cascade = kind === 'Application' && { finalizers: [resourcesFinalizer] };
+  const metadata = { name, namespace: argoCdNamespace, ...cascade };
+  return { apiVersion: 'argoproj.io/v1alpha1', kind, metadata, spec };
 }
 
 function specOf(

@@ -84,14 +84,17 @@ export function runKustomizations(context: ControllerContext, sources: () => Sou
       applied.set(id, manifest);
       return { id, v: manifest.apiVersion.replace(/^.*\//, '') };
     });
-    const kept = new Set(entries.map(({ id }) => id));
+    pruneInventory(object, new Set(entries.map(({ id }) => id)));
+    return entries;
+  }
+
+  function pruneInventory(object: KubeObject, kept: ReadonlySet<string> = new Set()): void {
     const before = objectsAt(object, 'status', 'inventory', 'entries').map(
       (each) => textAt(each, 'id') ?? '',
     );
     if (object.spec?.['prune'] === true) {
       for (const id of before.filter((each) => !kept.has(each))) prune(api, id, applied.get(id));
     }
-    return entries;
   }
 
   const queue = new WorkQueue(4, async (key) => {
@@ -140,7 +143,8 @@ export function runKustomizations(context: ControllerContext, sources: () => Sou
   };
   enqueueAll();
   const stop = api.store.listen('Kustomization', ({ type, object, previous }) => {
-    if (type !== 'DELETED' && needsReconcile(object, previous)) add(object);
+    if (type === 'DELETED') pruneInventory(object);
+    else if (needsReconcile(object, previous)) add(object);
   });
   return {
     enqueueAll,

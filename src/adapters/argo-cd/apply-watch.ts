@@ -12,7 +12,13 @@ import { unexpectedResponse } from '../clients/kubernetes/errors.ts';
 import { ApplyDelays, type Delay } from '../deployers/apply-delays.ts';
 import { localObjects } from './deployments.ts';
 import { comparisonError, explainArgoFailure } from './explain-failure.ts';
-import { type Application, readApplication, readApplicationSet, skipReconcileAnnotation } from './objects.ts';
+import {
+  type Application,
+  type ApplicationSet,
+  readApplication,
+  readApplicationSet,
+  skipReconcileAnnotation,
+} from './objects.ts';
 import { promotedSources, type ResolveSources } from './promoted-commits.ts';
 import { type ArgoKind, Refresher, type RefreshOptions, type RefreshTarget } from './refresh.ts';
 import { type ArgoReader, readArgoObjects } from './status.ts';
@@ -106,6 +112,7 @@ export class ArgoApplyWatch {
         generatedBy === set.name &&
         sources.some(({ path }) => path !== undefined && isInside(path, change.file.path)),
     );
+    if (change.isRemoved) return this.#awaitDeletion(set, generated);
     this.#name = generated && { namespace: generated.namespace, name: generated.name };
     if (generated !== undefined) return this.#checkApplication(generated);
     await this.#refreshers.ApplicationSet.request(set, this.#call);
@@ -114,6 +121,16 @@ export class ArgoApplyWatch {
       set,
       `${what} has not generated an Application for ${change.file.path} yet`,
     );
+  }
+
+  async #awaitDeletion(
+    set: ApplicationSet,
+    generated: Application | undefined,
+  ): Promise<ApplyOutcome | Delay> {
+    if (generated === undefined) return { state: 'applied', commit: this.#request.commit };
+    await this.#refreshers.ApplicationSet.request(set, this.#call);
+    const what = `ApplicationSet ${formatObjectName(set)} has not deleted ${nameApplication(generated)} yet`;
+    return this.#awaitingRefresh('ApplicationSet', set, what);
   }
 
   async #checkApplication(application: Application): Promise<ApplyOutcome | Delay> {

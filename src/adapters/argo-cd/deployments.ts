@@ -59,6 +59,14 @@ export function argoDeployments(argo: ArgoObjects, local: LocalObjects = localOb
     remotes: () => remoteDestinations(argo, remote),
     hasUnit: (unit) =>
       unit.kind === 'Application' && argo.applications.map(formatObjectName).includes(formatObjectName(unit)),
+    contentsOf(unit, location) {
+      const found = applications.find((each) => formatObjectName(each) === formatObjectName(unit));
+      if (unit.kind !== 'Application' || found === undefined) return undefined;
+      const generated = futureUnits(local, location).find(
+        ({ id, path }) => id.name === found.generatedBy && path === location.path,
+      );
+      return { objects: found.resources, dependants: [], generatedBy: generated?.id };
+    },
     followedBranch: (url) => mostFollowedBranch(applications, url),
     applierOf: (object, branch) => findApplier(applications, object, branch),
     // Argo CD finds its credentials by label, so no Application names a Secret.

@@ -63,6 +63,7 @@ export function combineDeployments(candidates: readonly (Deployments | undefined
     deployedElsewhere: (location) => all.flatMap((each) => each.deployedElsewhere?.(location) ?? []),
     remotes: () => all.flatMap((each) => each.remotes?.() ?? []),
     hasUnit: (unit) => all.some((each) => each.hasUnit(unit)),
+    contentsOf: (unit, location) => first((each) => each.contentsOf(unit, location)),
     followedBranch: (url) => first((each) => each.followedBranch(url)),
     applierOf: (object, branch) => firstApplier(all.flatMap((each) => each.applierOf(object, branch) ?? [])),
     usersOfSecret: (secret, which) => all.flatMap((each) => each.usersOfSecret(secret, which)),

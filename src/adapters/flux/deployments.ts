@@ -39,6 +39,11 @@ export function fluxDeployments(status: FluxStatus): Deployments {
     unitsFollowing: (branch) => following(branch).map((each) => toUnit(flux, each)),
     hasUnit: (unit) =>
       unit.kind === undefined && flux.kustomizations.map(formatObjectName).includes(formatObjectName(unit)),
+    contentsOf(unit) {
+      const found = flux.kustomizations.find((each) => formatObjectName(each) === formatObjectName(unit));
+      if (unit.kind !== undefined || found === undefined) return undefined;
+      return { objects: found.inventory, dependants: dependantsOf(flux, found) };
+    },
     followedBranch(url) {
       const found = flux.sources.find((each) => each.branch !== undefined && isSameRepository(each.url, url));
       return found?.branch === undefined ? undefined : { url: found.url, branch: found.branch };
@@ -54,10 +59,14 @@ export function fluxDeployments(status: FluxStatus): Deployments {
   };
 }
 
-function toUnit({ kustomizations }: FluxObjects, kustomization: Kustomization): DeployUnit {
+function dependantsOf({ kustomizations }: FluxObjects, { namespace, name }: Kustomization): string[] {
+  return kustomizations
+    .filter(({ dependsOn }) => dependsOn.some((each) => each.namespace === namespace && each.name === name))
+    .map(formatObjectName);
+}
+
+function toUnit(flux: FluxObjects, kustomization: Kustomization): DeployUnit {
   const { namespace, name, path, components, decryption, targetNamespace, variables, waits } = kustomization;
-  const dependsOnIt = ({ dependsOn }: Kustomization): boolean =>
-    dependsOn.some((each) => each.namespace === namespace && each.name === name);
   return {
     id: { namespace, name },
     runsAs: kustomization.serviceAccount,
@@ -65,7 +74,7 @@ function toUnit({ kustomizations }: FluxObjects, kustomization: Kustomization): 
     components,
     decrypts: decryption?.provider === 'sops',
     targetNamespace,
-    holdsUp: waits ? kustomizations.filter(dependsOnIt).map(formatObjectName) : [],
+    holdsUp: waits ? dependantsOf(flux, kustomization) : [],
     substitute: variables,
   };
 }

@@ -64,6 +64,8 @@ export interface Deployments {
   unitsFollowing(branch: GitBranch): readonly DeployUnit[];
   /** Whether a Kustomization or Application with this name exists, whatever it deploys and wherever to. */
   hasUnit(unit: UnitName): boolean;
+  /** Tells what would be affected if a unit that builds this directory were deleted. Undefined if it doesn't exist. */
+  contentsOf(unit: UnitName, location: GitLocation): UnitContents | undefined;
   /** Returns the branch that the deployer follows in a repository, with the URL that the deployer uses for it. */
   followedBranch(url: string): GitBranch | undefined;
   /**
@@ -78,6 +80,14 @@ export interface Deployments {
   usersOfSecret(secret: ObjectName, which?: 'all' | 'working'): readonly string[];
   /** Lists the Secrets that the deployer applies from its sources, such as those in SOPS files. */
   appliedSecrets(): readonly AppliedSecret[];
+}
+
+export interface UnitContents {
+  readonly objects: readonly AppliedObject[];
+  /** The names of the Flux Kustomizations that depend on the unit. */
+  readonly dependants: readonly string[];
+  /** The ApplicationSet that generates the unit for as long as its directory exists. */
+  readonly generatedBy?: UnitName | undefined;
 }
 
 /** Another cluster, as a central Argo CD knows it: by the URL of its API server, or by a name. */

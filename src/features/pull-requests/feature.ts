@@ -2,6 +2,7 @@
 
 import { gitopsOf } from '../../setup/config/fleet-layout.ts';
 import type { Feature } from '../feature.ts';
+import { unreadPathsFeature } from '../unread-paths/feature.ts';
 import { applyOperation } from './apply/apply.ts';
 import { createManifestServices, createProposalServices } from './create-services.ts';
 import { pathConventionCheck } from './doctor.ts';
@@ -14,6 +15,7 @@ import { pullRequestWatchers } from './watch/tasks.ts';
 
 export const pullRequestsFeature: Feature = {
   name: 'pull-requests',
+  uses: [unreadPathsFeature],
   services: (source) => ({
     gitops: createProposalServices(source),
     manifestServices: (view) => createManifestServices(source.configuration, source.clusterOf, view),

@@ -3,7 +3,9 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { QualifiedNamespace, ResourceName, VaultPath } from '../../core/names/names.ts';
+import type { Call } from '../../core/async/call.ts';
+import { qualifiedNamespace } from '../../core/names/locate.ts';
+import { type PlainObjectName, QualifiedNamespace, ResourceName, VaultPath } from '../../core/names/names.ts';
 import { otherVaultName, type Viewpoint } from '../../core/ports/fleet.ts';
 import type { SecretSync, SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
@@ -21,6 +23,8 @@ const LastReader = z.strictObject({
   /** Threat: a team syncs from its own server, and then points its SecretStore at this Vault. It stays Ready. */
   hasOwnStore: z.boolean().optional(),
 });
+
+type LastReader = z.infer<typeof LastReader>;
 
 const PathMemory = z.strictObject({
   path: VaultPath,
@@ -48,6 +52,44 @@ export function lastReadersOf({
     ...lastReaders,
     instance: createHash('sha256').update(mount).digest('hex').slice(0, 12),
   });
+}
+
+type ReaderSource = Parameters<typeof lastReadersOf>[0] & { readonly call: Call };
+
+function isNamed({ view }: Viewpoint, { namespace, name }: PlainObjectName, reader: LastReader): boolean {
+  return reader.name === name && reader.namespace === qualifiedNamespace({ cluster: view.focus, namespace });
+}
+
+/** Lists the paths that an ExternalSecret with this name was the last to sync. An unreadable record names none. */
+export async function pathsLastReadBy(
+  source: ReaderSource,
+  target: PlainObjectName,
+): Promise<readonly VaultPath[]> {
+  const known = (await lastReadersOf(source).get(source.call))?.record ?? [];
+  return known.flatMap(({ path, readers }) =>
+    readers.some((each) => isNamed(source, target, each)) ? path : [],
+  );
+}
+
+/** Adds a reader that the watch may miss, because it only runs with `alerts`, and at intervals. Safe to repeat. */
+export async function rememberReader(
+  source: ReaderSource & { readonly secretSync: SecretSync },
+  path: VaultPath,
+  { targetSecret, ...target }: PlainObjectName & Pick<LastReader, 'targetSecret'>,
+): Promise<void> {
+  const { view, secretSync, call } = source;
+  const namespace = qualifiedNamespace({ cluster: view.focus, namespace: target.namespace });
+  const hasOwnStore = secretSync
+    .stores('any-mount')
+    .some((each) => each.namespace === namespace || each.namespace === target.namespace);
+  const records = lastReadersOf(source);
+  const stored = await records.get(call);
+  const known = new Map(stored?.record?.map((each) => [each.path, each]));
+  const { readers = [] } = known.get(path) ?? {};
+  if (stored?.rejected?.problem === 'unreadable' || readers.some((each) => isNamed(source, target, each)))
+    return;
+  known.set(path, { path, readers: [{ namespace, name: target.name, targetSecret, hasOwnStore }] });
+  await records.save(stored, trimToRecord(known), call);
 }
 
 /** Threat: a team claims a path by naming it, in a new ExternalSecret or in one that is still Ready from its last spec. */

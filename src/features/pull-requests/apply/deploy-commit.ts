@@ -3,8 +3,11 @@
 import { createHash } from 'node:crypto';
 import type { Call } from '../../../core/async/call.ts';
 import { fallBackTo, isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
+import { waitAtMost } from '../../../core/async/promises.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import { replyFor } from '../../../core/cards/card.ts';
+import { storedCommand } from '../../../core/cards/message.ts';
+import { shell } from '../../../core/cards/shell-command.ts';
 import { type CommitId, formatObjectName } from '../../../core/names/names.ts';
 import {
   type ApplyDelay,
@@ -15,12 +18,14 @@ import {
   overdueDelay,
   overdueMs,
   type UnitName,
+  unitObject,
 } from '../../../core/ports/deployer.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import { storedText } from '../../../repository/notes.ts';
 import {
   type ApplyContext,
   ApplyState,
+  progressStep,
   type StepProgress,
   unverifiedStep,
 } from '../../../workflows/proposals/proposal.ts';
@@ -84,7 +89,11 @@ async function deploy(context: ApplyContext): Promise<StepProgress | 'withdrawn'
   );
   if (outcome === 'withdrawn') return outcome;
   if (outcome.state === 'applied')
-    return (await checkAppliedCommit(context, outcome.commit)) ?? describeOutcome(outcome, unit);
+    return (
+      (await checkAppliedCommit(context, outcome.commit)) ??
+      (await awaitLeftBehind(context, longMs)) ??
+      describeOutcome(outcome, unit)
+    );
   // The Application may be gone because of the change itself: an ApplicationSet deletes it when the last file in its
   // directory is removed. So check the object instead.
   if (outcome.state === 'gone' && !isFlux)
@@ -114,6 +123,45 @@ async function checkAppliedCommit(
   return presence !== 'present' && progress.change === 'edit'
     ? unverifiedStep('unverifiable', { code: 'edited-again', ...where })
     : undefined;
+}
+
+/** How long a deleted Kustomization or Application may take to delete its objects. */
+const cascadeTimeoutMs = 60_000;
+
+/** If the commit removes a unit, asks a person to delete an object that outlasts it. Undefined once the object is gone. */
+async function awaitLeftBehind(
+  context: ApplyContext,
+  timeoutMs: number,
+): Promise<StepProgress | 'withdrawn' | undefined> {
+  const { object, progress } = context.state;
+  const { kind, builtBy, declaration } = object;
+  if (progress.change !== 'remove' || declaration === undefined || builtBy === undefined) return undefined;
+  const arrival = unlessWithdrawn(context, context.within(timeoutMs, 'cascade'), (call) =>
+    waitForArrival(context, call),
+  );
+  const what = `${deployerOf(builtBy)} has not deleted ${kind} ${formatObjectName(object)}, which is no longer in Git`;
+  if ((await waitAtMost(context.clock, cascadeTimeoutMs, arrival)) === undefined) {
+    const commands = await deleteCommands(context, builtBy);
+    await showDelay(context, {
+      what: `${what}. To delete it, run ${commands.join(' and ')}`,
+      needsPerson: true,
+    });
+  }
+  const result = await arrival;
+  if (result === 'late') return progressStep('unverifiable', what);
+  return result === 'withdrawn' ? result : undefined;
+}
+
+/** A unit that hasn't been pruned would keep failing, and might apply the object again. */
+async function deleteCommands(
+  { state, deployer, clock, call }: ApplyContext,
+  unit: UnitName,
+): Promise<readonly string[]> {
+  const deployments = await retryWhileUnavailable(clock, call, () => deployer.deployments(call));
+  return [...(deployments.hasUnit(unit) ? [unitObject(unit)] : []), state.object].map(
+    ({ kind, namespace, name }) =>
+      storedCommand(shell`kubectl delete ${kind.toLowerCase()} -n ${namespace} ${name} --ignore-not-found`),
+  );
 }
 
 /**

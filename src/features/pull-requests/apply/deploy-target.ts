@@ -51,7 +51,18 @@ export async function findDeployTarget(
     isRemoved: merged.progress.change === 'remove' && merged.progress.properties.length === 0,
     database: databaseOf(merged),
   };
-  return newUnit(deployments, merged, change) ?? chooseUnit(deployments, merged, change);
+  const ofUnit = change.isRemoved ? removedUnit(merged, change) : newUnit(deployments, merged, change);
+  return ofUnit ?? chooseUnit(deployments, merged, change);
+}
+
+/** A unit whose directory is gone can't apply the commit. Its parent deletes it instead. */
+function removedUnit(
+  { object: { builtBy, declaration } }: MergedChange,
+  { file }: ObjectChange,
+): DeployTarget | undefined {
+  if (builtBy === undefined || declaration === undefined) return undefined;
+  const change = { object: unitObject(builtBy), file: { ...file, path: declaration.path }, isRemoved: true };
+  return { unit: declaration.builtBy, change };
 }
 
 function newUnit(

@@ -132,7 +132,9 @@ async function writeGenerated(
   await lockWithRetry(context, { key: `${context.vault.identity}/${path}`, what }, writeTimeoutMs);
   // A path that this proposal creates must end up with a single version. So if an earlier attempt may already have
   // written it, no new values are generated.
-  const isFirst = change === 'new' && generated.length === context.state.sources.length;
+  const { sources, progress } = context.state;
+  const keepsValues = progress.properties.length > keyNamesOf(sources).length;
+  const isFirst = change === 'new' && generated.length === sources.length && !keepsValues;
   const values =
     isFirst && (await mayHaveWritten(context, path))
       ? undefined
@@ -143,7 +145,7 @@ async function writeGenerated(
     expected: isFirst ? 0 : undefined,
     timeoutMs: writeTimeoutMs,
     withOutcome: ({ state, version }) => {
-      const { progress, missing } = context.state;
+      const { missing } = context.state;
       const written =
         state === 'written'
           ? { state: 'done' as const, text: `wrote v${version} of ${where} to Vault` }
@@ -151,7 +153,7 @@ async function writeGenerated(
               state: 'unverifiable' as const,
               text: `${where} is at v${version}, but someone else may have written it`,
             };
-      return { progress: { ...progress, version, written: withMissing(written, missing) } };
+      return { progress: { ...context.state.progress, version, written: withMissing(written, missing) } };
     },
   });
 }

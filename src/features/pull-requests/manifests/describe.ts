@@ -124,13 +124,14 @@ const checksByChange: Readonly<Record<ProposalFacts['change'], readonly string[]
   ],
 };
 
-function reviewList({ change, category }: ProposalFacts): string {
+function reviewList({ change, category, keys = [] }: ProposalFacts): string {
   const byCategory: Partial<Record<Category, readonly string[]>> = {
     bootstrap: [encryptedCheck],
     certificate: [certificateCheck],
   };
+  const removalChecks = keys.length === 0 ? checksByChange.remove : ['no app still needs the removed keys'];
   const categoryChecks =
-    change === 'remove' ? checksByChange.remove : (byCategory[category] ?? checksByChange[change]);
+    change === 'remove' ? removalChecks : (byCategory[category] ?? checksByChange[change]);
   const list = [...categoryChecks, 'no unexpected files change, and you know why the change was requested'];
   return `Before you approve, check that:\n${list.map((each) => `- ${each}`).join('\n')}`;
 }

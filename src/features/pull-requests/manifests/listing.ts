@@ -3,7 +3,6 @@
 import { basename, dirname, join, relative } from 'node:path/posix';
 import type { DeployUnit } from '../../../core/ports/deployer.ts';
 import { describeUnit, isFluxUnit } from '../../../repository/build-tool.ts';
-import { notEditable } from '../../../repository/errors.ts';
 import {
   addResource,
   openKustomization,
@@ -38,16 +37,21 @@ export function listFile(survey: Survey, path: string): Listing {
   };
 }
 
-function newDirectoryListing({ tool, folder }: Survey, unit: DeployUnit, path: string): Listing {
+/** The kustomization file of a new directory that an ApplicationSet picks up. */
+export function generatedKustomization(file: string): TextFile {
+  const text = `apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources:\n  - ${basename(file)}\n`;
+  return { path: join(dirname(file), 'kustomization.yaml'), text };
+}
+
+function newDirectoryListing({ tool }: Survey, unit: DeployUnit, path: string): Listing {
   if (unit.id.kind !== 'ApplicationSet') return { files: [], notes: [] };
-  const text = `apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources:\n  - ${basename(path)}\n`;
   // Tell the reviewer if Argo CD will create the namespace, because it would create a misspelled one too.
   const namespace =
     unit.createsNamespace === true && unit.defaultNamespace !== undefined
       ? ` The Application will create the namespace ${unit.defaultNamespace} if it doesn’t exist.`
       : '';
   return {
-    files: tool === 'kustomize' ? [{ path: join(folder, 'kustomization.yaml'), text }] : [],
+    files: tool === 'kustomize' ? [generatedKustomization(path)] : [],
     notes: [`${describeUnit(unit)} will generate a new Application for ${unit.path}.${namespace}`],
   };
 }
@@ -80,18 +84,17 @@ const otherSources = [
 ];
 
 /**
- * Removes a file from its kustomization file. Throws manifest-not-editable if nothing would be left to build, because
+ * Removes a file from its kustomization file. Returns undefined if nothing would be left to build, because
  * Flux and Argo CD don't apply an empty build, and so would never delete the object.
  */
-export function unlistFile(survey: Survey, path: string, hasDependencies: boolean): Listing {
+export function unlistFile(survey: Survey, path: string, hasDependencies: boolean): Listing | undefined {
   const { kustomization, built, files, tool } = survey;
   // A chart has no list of files to update. It only must not become empty, so it needs another template or a
   // dependency.
   if (tool === 'helm' && (built.length > 1 || hasDependencies)) return { files: [], notes: [] };
   if (kustomization === undefined) {
     const others = files.filter((each) => each.path !== path && each.objects.length > 0);
-    if (others.length === 0) throw lastFileRefused(survey, path, survey.folder);
-    return { files: [], notes: [] };
+    return others.length === 0 ? undefined : { files: [], notes: [] };
   }
   const { entries, plain } = openKustomization(kustomization);
   const text = removeResource(kustomization, resourceEntry(kustomization, path));
@@ -101,16 +104,6 @@ export function unlistFile(survey: Survey, path: string, hasDependencies: boolea
       notes: [`${kustomization.path} doesn’t list ${path}. Check whether another kustomization does.`],
     };
   }
-  if (entries.length === 1 && !otherSources.some((each) => each in plain)) {
-    throw lastFileRefused(survey, path, kustomization.path);
-  }
+  if (entries.length === 1 && !otherSources.some((each) => each in plain)) return undefined;
   return { files: [{ path: kustomization.path, text }], notes: [] };
-}
-
-function lastFileRefused({ covering }: Survey, path: string, where: string): Error {
-  const consequence =
-    covering !== undefined && isFluxUnit(covering)
-      ? 'Flux can’t apply an empty build, so the resource would stay in the cluster'
-      : 'An empty directory isn’t deployed, so the resource would stay in the cluster';
-  return notEditable(path, `it is the last resource in ${where}. ${consequence}`);
 }

@@ -2,6 +2,7 @@
 
 import { basename, dirname, join } from 'node:path/posix';
 import { isInside } from '../../../core/directories.ts';
+import type { DeployUnit } from '../../../core/ports/deployer.ts';
 import type { TextFile } from '../../../repository/kustomization.ts';
 import type { RepositorySnapshot } from '../../../repository/manifests.ts';
 
@@ -23,10 +24,15 @@ export async function newChartFiles(
   if (tool !== 'auto' && tool !== 'helm') return [];
   // Helm fails if a value file is missing. The bot creates those in the chart's own directory, but all others must
   // already exist.
-  const own = valueFiles.filter((path) => isInside(root, path) && !path.includes('{{'));
-  const shared = valueFiles.filter((path) => !own.includes(path));
+  const files = chartFiles(unit);
+  const shared = valueFiles.filter((path) => files.every((each) => each.path !== path));
   const texts = await Promise.all(shared.map((path) => snapshot.repository.readFile(path)));
-  if (texts.includes(undefined)) return [];
+  return texts.includes(undefined) ? [] : files;
+}
+
+/** The Chart.yaml of a new chart, and the empty value files in its own directory. */
+export function chartFiles({ path: root, valueFiles = [] }: DeployUnit): readonly TextFile[] {
+  const own = valueFiles.filter((path) => isInside(root, path) && !path.includes('{{'));
   return [chartFile(root), ...own.map((path) => ({ path, text: '{}\n' }))];
 }
 

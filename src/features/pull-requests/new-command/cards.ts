@@ -4,9 +4,10 @@ import { dirname } from 'node:path/posix';
 import { botCommand, type SuggestedArguments } from '../../../core/cards/bot-command.ts';
 import type { Card } from '../../../core/cards/card.ts';
 import type { ChatelaineError } from '../../../core/errors.ts';
-import { listKeys, plural } from '../../../core/text.ts';
+import { listKeys, nameKeys, plural } from '../../../core/text.ts';
 import type { KeyAnswer } from '../../../keys/answer/answer.ts';
 import { describeKeyReason } from '../../../keys/answer/reason.ts';
+import type { ProposalProgress } from '../../../workflows/proposals/proposal.ts';
 import { describeDoubts, type Guess } from '../plan/doubts.ts';
 
 /** Each button repeats the command with one of the paths. */
@@ -52,6 +53,34 @@ export function chooseSourceCard(
         ? [{ label: `Enter ${values}`, style: 'primary' as const, command: choose('enter') }]
         : []),
       { label: 'Generate anyway', command: choose('generate') },
+    ],
+  };
+}
+
+export function keptValuesCard(
+  { target, where, properties: keys }: ProposalProgress,
+  kept: readonly string[],
+  args: SuggestedArguments<'secret new'>,
+): Card {
+  const others = keys.filter((key) => !kept.includes(key));
+  const [values, them] = [plural(kept.length, 'value', 'values'), plural(kept.length, 'it', 'them')];
+  return {
+    state: 'info',
+    title: `Use the kept ${values} of ${nameKeys(kept)} in ${target} again?`,
+    lines: [
+      `${where} still has ${them}, so the pull request reads ${them} as ${plural(kept.length, 'it is', 'they are')}. You can rotate ${them} after the merge.`,
+      ...(others.length === 0
+        ? []
+        : [`Only ${nameKeys(others)} ${plural(others.length, 'gets a new value', 'get new values')}.`]),
+      'Nothing has changed yet.',
+    ],
+    actions: [
+      {
+        label: 'Open pull request',
+        style: 'primary',
+        command: botCommand('secret new', { ...args, confirm: true }),
+        confirms: true,
+      },
     ],
   };
 }

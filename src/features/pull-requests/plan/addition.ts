@@ -21,12 +21,7 @@ import type { RequestContext } from '../../../engine/operation.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { existingKeyNames, existingKeys } from '../../../keys/selection/existing.ts';
 import { assertNoneHidesNested } from '../../../keys/selection/nested.ts';
-import {
-  describeValueSources,
-  keyNamesOf,
-  userProvidedNames,
-  type ValueSource,
-} from '../../../keys/values/sources.ts';
+import { keyNamesOf, userProvidedNames, type ValueSource } from '../../../keys/values/sources.ts';
 import type { ManifestChange, RepositorySnapshot, RequestedKey } from '../../../repository/manifests.ts';
 import { describeNote } from '../../../repository/notes.ts';
 import { adaptToDecoding } from '../../../workflows/new-values/decoded-values.ts';
@@ -39,7 +34,16 @@ import { type ProposalContext, requireProposalServices } from '../../../workflow
 import { qualifiedTarget } from '../../../workflows/proposals/views.ts';
 import { plannedWrite } from '../apply/write-values.ts';
 import { planDatabaseUser, userForNewPassword } from './database-user.ts';
-import { isRepeatedRequest, type RequestedValues, withExistingValues } from './repeated-request.ts';
+import {
+  describeKeys,
+  describeUnfit,
+  findKeptKeys,
+  findUnfitValue,
+  isRepeatedRequest,
+  keptNotes,
+  type RequestedValues,
+  withoutKept,
+} from './repeated-request.ts';
 import { readBase } from './repository.ts';
 import { type Facts, stateForChange } from './state.ts';
 
@@ -77,8 +81,8 @@ export async function planAddition(
     readBase(context, gitops, target),
     assertCanAdd(context, secret, path),
   ]);
-  const isRepeated = await isRepeatedRequest(context, { target, path, sources });
-  if (!isRepeated) assertNoneExists(keys, existing, where, request.target);
+  const kept = await checkExistingKeys(context, { secret, target, path, sources, existing });
+  const written = withoutKept(sources, kept);
   if (keys.some((name) => name.includes('.')))
     assertNoneHidesNested(await existingKeys(vault, path, call), keys, `adding to ${request.target}`);
   await assertNotAwaitingValue(context, { target, path, sources });
@@ -92,23 +96,61 @@ export async function planAddition(
     change: 'add',
     target,
     category,
-    plan: { ...all, notes: [...all.notes, ...wholePathNotes(wholePathReaders, where)] },
+    plan: {
+      ...all,
+      notes: [
+        ...keptNotes(kept),
+        ...all.notes,
+        ...(written.length === 0 ? [] : wholePathNotes(wholePathReaders, where)),
+      ],
+    },
     path,
     readers,
-    keys: describeValueSources(sources),
+    keys: describeKeys(sources, kept),
     reason,
   };
-  const written = plannedWrite(sources, where);
-  const database = login && formatObjectName(login.database);
-  const state = {
-    ...stateForChange(context, facts, base.commit, { written, database }),
-    sources: [...sources],
+  const progress = {
+    written: written.length === 0 ? undefined : plannedWrite(written, where),
+    database: login && formatObjectName(login.database),
   };
-  return isRepeated ? withExistingValues(state) : state;
+  return { ...stateForChange(context, facts, base.commit, progress), sources: [...written] };
 }
 
-export function requestedKeysOf(sources: readonly ValueSource[]): readonly RequestedKey[] {
-  const entered = userProvidedNames(sources);
+/** Returns the keys whose values are read again. Throws if a key is in use, or if its value must not be used again. */
+async function checkExistingKeys(context: ProposalContext, addition: Addition): Promise<readonly KeyName[]> {
+  const { vault, view, call } = context;
+  const { path, sources, existing } = addition;
+  const [where, target, keys] = [
+    `${vault.mount}/${path}`,
+    formatFullName(view, addition.target),
+    keyNamesOf(sources),
+  ];
+  if (!keys.some((key) => existing.includes(key))) return [];
+  const kept = (await isRepeatedRequest(context, addition))
+    ? keys
+    : await findKeptKeys(context, addition, existing);
+  assertNoneExists(
+    keys.filter((key) => !kept.includes(key)),
+    existing,
+    where,
+    target,
+  );
+  const unfit = await findUnfitValue(context, { path, metadata: await vault.metadata(path, call) }, kept);
+  if (unfit === undefined) return kept;
+  throw errorBeforeChange({
+    code: 'manifest-exists',
+    activity: `adding to ${target}`,
+    problem: describeUnfit(unfit, where),
+    next: say`Replace it with ${suggest('secret set', { target, properties: [unfit.key] })}, and then run this command again. Otherwise, choose another name.`,
+    argument: 'properties',
+  });
+}
+
+export function requestedKeysOf(
+  sources: readonly ValueSource[],
+  kept: readonly KeyName[] = [],
+): readonly RequestedKey[] {
+  const entered = userProvidedNames(withoutKept(sources, kept));
   return keyNamesOf(sources).map((key) => ({ key, isValuePending: entered.includes(key) }));
 }
 
@@ -137,7 +179,7 @@ async function planManifest(
       ? await gitops.manifests.addKeys(snapshot, {
           target,
           path,
-          keys: requestedKeysOf(sources),
+          keys: requestedKeysOf(sources, existing),
           existing: await keysRead(context, secret),
         })
       : { files: [], notes: [], object: defined };
@@ -229,7 +271,7 @@ function assertNoneExists(
     code: 'manifest-exists',
     activity: `adding to ${target}`,
     problem: `the ${plural(taken.length, 'key', 'keys')} ${listInProse(taken)} already ${plural(taken.length, 'exists', 'exist')} in ${where}`,
-    next: say`To change the value, run ${suggest('secret rotate', { target })} or ${suggest('secret set', { target })}. Otherwise, choose another name.`,
+    next: say`To change the value, run ${suggest('secret rotate', { target, properties: taken })} or ${suggest('secret set', { target, properties: taken })}. Otherwise, choose another name.`,
     argument: 'properties',
   });
 }

@@ -42,6 +42,8 @@ interface PathRequest {
   readonly chosen: VaultPath | undefined;
   readonly sources: readonly ValueSource[];
   readonly repository?: RepositoryReader | undefined;
+  /** The paths that a secret with this name has left behind. */
+  readonly former?: readonly VaultPath[];
 }
 
 const maxAlternatives = 2;
@@ -109,7 +111,7 @@ async function guessPath(
 /** A guess must not fail where the default path works, so taken paths are left out. The default fails with advice. */
 async function usableCandidates(
   context: PathContext,
-  { target, sources }: PathRequest,
+  { target, sources, former = [] }: PathRequest,
   candidates: readonly PathCandidate[],
   configured: VaultPath,
 ): Promise<readonly PathCandidate[]> {
@@ -118,7 +120,7 @@ async function usableCandidates(
     if (path === configured) return true;
     if (isForSeveral ? secretSync.readersOf(path).length > 0 : isReadElsewhere(context, target, path))
       return false;
-    return isFreeInVault(context, { target, path, sources });
+    return former.includes(path) || isFreeInVault(context, { target, path, sources });
   };
   const allowed = uniqueBy(candidates, ({ path }) => path)
     .filter(({ path }) => permissions.allows(actor, 'propose', { namespace: target.namespace, path }))

@@ -6,17 +6,18 @@ import { readMetadataIfAny } from '../../../changes/holders/read-path.ts';
 import { commandExample, storedCommand } from '../../../core/cards/message.ts';
 import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { formatFullName, isInFocus, locate } from '../../../core/names/locate.ts';
-import { formatObjectName, type PlainObjectName, VaultPath } from '../../../core/names/names.ts';
-import type { SecretValues } from '../../../core/ports/vault.ts';
+import {
+  formatObjectName,
+  type KeyName,
+  type PlainObjectName,
+  VaultPath,
+} from '../../../core/names/names.ts';
+import { type SecretValues, undeleteCommand } from '../../../core/ports/vault.ts';
 import { SecretValue } from '../../../core/secret-value.ts';
 import type { Operations } from '../../../engine/operation.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
-import {
-  createValues,
-  describeValueSources,
-  type NewValues,
-  userProvidedNames,
-} from '../../../keys/values/sources.ts';
+import { existingKeyNames } from '../../../keys/selection/existing.ts';
+import { createValues, keyNamesOf, type NewValues, userProvidedNames } from '../../../keys/values/sources.ts';
 import {
   kindByCategory,
   type ManifestChange,
@@ -32,6 +33,7 @@ import {
   type ProposalServices,
   requireProposalServices,
 } from '../../../workflows/proposals/services.ts';
+import { pathsLastReadBy } from '../../unread-paths/exports.ts';
 import { plannedWrite, withKeys } from '../apply/write-values.ts';
 import { destroyCommand } from '../cards.ts';
 import { requestedKeysOf } from './addition.ts';
@@ -51,7 +53,18 @@ import {
 } from './database-user.ts';
 import { findGuess, type Guess } from './doubts.ts';
 import { chooseNewPath } from './new-path.ts';
-import { isRepeatedRequest, type RequestedValues, withExistingValues } from './repeated-request.ts';
+import {
+  describeKeys,
+  describeUnfit,
+  findUnfitValue,
+  isRepeatedRequest,
+  isUnused,
+  type KeptContext,
+  keptNotes,
+  type RequestedValues,
+  storedKeys,
+  withoutKept,
+} from './repeated-request.ts';
 import { readBase } from './repository.ts';
 import { reservedWarnings } from './reserved-paths.ts';
 import { type Facts, stateForChange } from './state.ts';
@@ -71,12 +84,14 @@ export async function planNewSecret(
   const { category, directory } = request;
   assertMayRequest(context, request, target);
   const { commit: base, snapshot } = await readBase(context, gitops, target);
+  const former = isStoredInVault(category) ? await pathsLastReadBy(context, target) : [];
   const newPath = isStoredInVault(category)
     ? await chooseNewPath(context, gitops, {
         target,
         chosen: request.path,
         sources: request.sources,
         repository: snapshot.repository,
+        former,
       })
     : undefined;
   const path = newPath?.path;
@@ -89,7 +104,7 @@ export async function planNewSecret(
   await assertNamespaceExists(context, gitops, snapshot, { target, category, directory });
   await assertNameIsFree(context, snapshot, { kind: kindByCategory[category], target });
   const inVault = path && { target, path, sources: request.sources };
-  const finish = await checkPath(context, inVault);
+  const kept = inVault === undefined ? [] : await checkPath(context, inVault, former);
   // Check this before choosing a directory, which can fail too. If Flux already uses a Secret with this name, the
   // error should say that it exists.
   if (category === 'bootstrap')
@@ -100,12 +115,12 @@ export async function planNewSecret(
       ? await createValues(adaptToFlux(context, request.sources, [target]), randomBytes, provided)
       : undefined;
   const login = inVault && (await userForNewPassword(context, request.database, inVault));
-  const files = await planFiles(context, snapshot, { request, target, path }, newValues);
+  const files = await planFiles(context, snapshot, { request, target, path, kept }, newValues);
   await assertSecretIsFree(context, snapshot, files.object);
   const all = login === undefined ? files : await planDatabaseUser(context, snapshot, login, files);
   const guess = findGuess(newPath, files);
   const warnings = [...overwriteWarnings(context, files.object), ...reservedWarnings(newPath)];
-  const plan = { ...all, notes: [...warnings, ...all.notes] };
+  const plan = { ...all, notes: [...warnings, ...keptNotes(kept), ...all.notes] };
   const sources = adaptToFlux(context, request.sources, [
     { namespace: target.namespace, name: files.object.secret },
   ]);
@@ -113,11 +128,12 @@ export async function planNewSecret(
     request: { ...request, sources },
     target,
     path,
+    kept,
     base,
     plan,
     login,
   });
-  if (newValues === undefined) return { state: finish(state), guess };
+  if (newValues === undefined) return { state, guess };
   assertNothingLeaks(state, newValues, gitops.labels);
   return { state: { ...state, progress: withKeys(state.progress, newValues.publicKeys) } };
 }
@@ -143,10 +159,8 @@ function siblingsOf(
 }
 
 export type PlanningContext = DatabaseUserContext &
-  Pick<
-    ProposalContext,
-    'requestId' | 'vault' | 'view' | 'worker' | 'addNote' | 'operations' | 'deployer' | 'gitHost' | 'fleet'
-  >;
+  KeptContext &
+  Pick<ProposalContext, 'requestId' | 'addNote' | 'operations' | 'deployer' | 'gitHost'>;
 
 /**
  * Plans with random placeholder values, which are then discarded. An invalid request is therefore refused before a
@@ -165,16 +179,46 @@ export async function previewNewSecret(
 const otherClusterAdvice =
   ' If another cluster uses this path, you can share its values by copying its ExternalSecret in your own pull request. To use separate values, set a different `gitops.secretPath` for this cluster.';
 
-/** Throws if the path is taken. Returns a function that adapts the plan if an earlier, reverted request took it. */
+/** Throws if the path is taken. Returns the requested keys that it has kept from an earlier secret with this name. */
 async function checkPath(
   context: PlanningContext,
-  request: RequestedValues | undefined,
-): Promise<(state: ProposeState) => ProposeState> {
-  if (request !== undefined) {
-    if (await isRepeatedRequest(context, request)) return withExistingValues;
-    await assertPathIsFree(context, request.path, sharingAdvice(context, request));
+  request: RequestedValues,
+  former: readonly VaultPath[],
+): Promise<readonly KeyName[]> {
+  const { vault, call } = context;
+  const { path, sources } = request;
+  const isOwn =
+    (await isRepeatedRequest(context, request)) || (former.includes(path) && (await isUnused(context, path)));
+  const metadata = isOwn ? await readMetadataIfAny(vault, path, call) : undefined;
+  const state = metadata?.versions.find(({ version }) => version === metadata.currentVersion)?.state;
+  if (metadata === undefined || (state !== 'live' && state !== 'deleted')) {
+    await assertPathIsFree(context, path, sharingAdvice(context, request));
+    return [];
   }
-  return (state) => state;
+  const [where, keys] = [`${vault.mount}/${path}`, keyNamesOf(sources)];
+  // Vault doesn't list the keys of a deleted version.
+  const existing = state === 'live' ? await existingKeyNames(vault, path, call) : keys;
+  const kept = storedKeys(sources, existing);
+  const unfit = await findUnfitValue(context, { path, metadata }, kept);
+  if (unfit !== undefined)
+    throw pathTaken(describeUnfit(unfit, where), `To get a new value, ${anotherPath}.`);
+  if (state === 'deleted')
+    throw pathTaken(
+      `${where} was deleted from Vault, but can still be restored`,
+      `To use its values again, ask a Vault admin to run ${storedCommand(undeleteCommand(where, metadata.currentVersion))}, and then run this command again. To get new values instead, ${anotherPath}.`,
+    );
+  if (keys.some((key) => existing.includes(key) && !kept.includes(key)))
+    throw pathTaken(
+      `${where} already has one half of that key pair`,
+      `Choose another name for the key, or ${anotherPath}.`,
+    );
+  return kept;
+}
+
+const anotherPath = 'choose a free path with `--path`';
+
+function pathTaken(problem: string, next: string): ChatelaineError {
+  return errorBeforeChange({ code: 'manifest-exists', activity: 'planning a new secret', problem, next });
 }
 
 /** Many owners keep one path for each app. Only a secret in the requester's namespace is named. */
@@ -219,34 +263,33 @@ export async function assertPathIsFree(
   const isLive = versions.find(({ version }) => version === currentVersion)?.state === 'live';
   const permit = isLive ? undefined : await operations.permitDeletion(path, view, call);
   const destroy = permit
-    ? `delete it permanently: ${storedCommand(destroyCommand(vault.mount, path, permit))}`
-    : 'choose another name.';
-  throw errorBeforeChange({
-    code: 'manifest-exists',
-    activity: 'planning a new secret',
-    problem: `${where} already exists in Vault (version ${currentVersion}${isLive ? '' : ', deleted'})`,
-    next: isLive
+    ? `, or delete it permanently: ${storedCommand(destroyCommand(vault.mount, path, permit))}`
+    : '.';
+  throw pathTaken(
+    `${where} already exists in Vault (version ${currentVersion}${isLive ? '' : ', deleted'})`,
+    isLive
       ? `${advice}${view.focus === undefined ? '' : otherClusterAdvice}`
-      : `Chatelaine can’t overwrite a deleted secret. Restore it, or ${destroy}`,
-  });
+      : `Chatelaine can’t overwrite a deleted secret. Choose another name${destroy}`,
+  );
 }
 
 interface ParsedRequest {
   readonly request: NewSecretRequest;
   readonly target: PlainObjectName;
   readonly path: VaultPath | undefined;
+  readonly kept: readonly KeyName[];
 }
 
 function planFiles(
   context: PlanningContext,
   snapshot: RepositorySnapshot,
-  { request, target, path }: ParsedRequest,
+  { request, target, path, kept }: ParsedRequest,
   newValues: NewValues | undefined,
 ): Promise<ManifestChange> {
   const gitops = requireProposalServices(context.gitops);
   const { category, sources, dnsNames, directory, store } = request;
   if (path !== undefined) {
-    const keys = requestedKeysOf(sources);
+    const keys = requestedKeysOf(sources, kept);
     return gitops.manifests.newExternalSecret(snapshot, {
       target,
       category,
@@ -308,13 +351,13 @@ function stateForNewSecret(
     readonly login: PlannedUser | undefined;
   },
 ): ProposeState {
-  const { request, target, path, base, plan, login } = planned;
-  const { category, sources, reason, dnsNames } = request;
-  const keys = describeValueSources(sources);
+  const { request, target, path, kept, base, plan, login } = planned;
+  const { category, reason, dnsNames } = request;
+  const [keys, sources] = [describeKeys(request.sources, kept), withoutKept(request.sources, kept)];
   const facts: Facts = { change: 'new', target, category, plan, keys, path, reason };
   const state = stateForChange(context, category === 'certificate' ? { ...facts, dnsNames } : facts, base, {
     database: login && formatObjectName(login.database),
-    written: path && plannedWrite(sources, `${context.vault.mount}/${path}`),
+    written: path && sources.length > 0 ? plannedWrite(sources, `${context.vault.mount}/${path}`) : undefined,
   });
   return { ...state, sources: [...sources] };
 }

@@ -13,7 +13,7 @@ import {
 } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { Workload } from '../../../core/ports/workloads.ts';
-import { count, listInProse, plural } from '../../../core/text.ts';
+import { count, listInProse, nameKeys, plural } from '../../../core/text.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { visibleNamespaces } from '../../../engine/permissions/permissions.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
@@ -23,7 +23,7 @@ import {
   type ManifestChange,
   type RepositorySnapshot,
 } from '../../../repository/manifests.ts';
-import { describeNote } from '../../../repository/notes.ts';
+import { describeNote, type Note } from '../../../repository/notes.ts';
 import { isSearchable, maxFilesSearched, mentions } from '../../../repository/references.ts';
 import { parseTarget } from '../../../workflows/proposals/parse-target.ts';
 import type { ProposeState } from '../../../workflows/proposals/proposal.ts';
@@ -84,7 +84,7 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
     ...filePlan,
     notes: [
       ...filePlan.notes,
-      ...workloadNotes(users, filePlan),
+      ...workloadNotes(users, filePlan, request.keys),
       ...(await holderNotes(context, filePlan, path)),
       ...vaultNotes(request, isWhole ? path : ownPath, readingClusters),
     ],
@@ -213,10 +213,20 @@ function refused(problem: string): ChatelaineError {
   });
 }
 
-function workloadNotes(workloads: readonly Workload[], { object }: ManifestChange): readonly string[] {
+function workloadNotes(
+  workloads: readonly Workload[],
+  { object }: ManifestChange,
+  keys: readonly KeyName[],
+): readonly Note[] {
   if (workloads.length === 0) return [];
   const names = workloads.map((each) => `${each.kind} ${formatObjectName(each)}`).join(', ');
-  return [`${names} may stop working without the Secret ${object.secret}.`];
+  return keys.length === 0
+    ? [`${names} may stop working without the Secret ${object.secret}.`]
+    : [
+        {
+          beforeMerge: `Check that ${names} can do without ${nameKeys(keys)}. The Secret ${object.secret} keeps its other keys.`,
+        },
+      ];
 }
 
 /**

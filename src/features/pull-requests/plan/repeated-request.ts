@@ -1,14 +1,28 @@
-/** Lets a request whose pull request was reverted be made again, with the values that are already in Vault. */
+/** Lets a removed or reverted secret or key be requested again, with the values that Vault has kept. */
 
+import { findUnreadKeys } from '../../../changes/holders/unread-keys.ts';
 import { isKnownError } from '../../../core/errors.ts';
-import { formatFullName } from '../../../core/names/locate.ts';
-import type { PlainObjectName, VaultPath } from '../../../core/names/names.ts';
+import { daysUntil } from '../../../core/expiry-date.ts';
+import { formatFullName, formatPlainName } from '../../../core/names/locate.ts';
+import type { KeyName, PlainObjectName, VaultPath } from '../../../core/names/names.ts';
+import type { SecretMetadata } from '../../../core/ports/vault.ts';
+import { nameKeys, plural } from '../../../core/text.ts';
+import { LeakedObjects } from '../../../keys/leaks/leaked-objects.ts';
+import { leakedPathsOf } from '../../../keys/leaks/leaked-paths.ts';
+import { isMarkedAsLeaked } from '../../../keys/metadata/leaked-versions.ts';
 import { wasReverted } from '../../../keys/metadata/reverted.ts';
+import { findRestoredOutside } from '../../../keys/metadata/values/hazards.ts';
 import { existingKeyNames } from '../../../keys/selection/existing.ts';
-import { keyNamesOf, type ValueSource } from '../../../keys/values/sources.ts';
+import { keyStateOf, setupOf } from '../../../keys/state/read.ts';
+import {
+  describeValueSources,
+  keyNamesOf,
+  type ProposedKey,
+  type ValueSource,
+} from '../../../keys/values/sources.ts';
 import type { ProposeState } from '../../../workflows/proposals/proposal.ts';
 import type { ProposalContext } from '../../../workflows/proposals/services.ts';
-import { withReviewNote } from './state.ts';
+import { seesEveryCluster } from '../../unread-paths/exports.ts';
 
 export interface RequestedValues {
   readonly target: PlainObjectName;
@@ -33,10 +47,118 @@ export async function isRepeatedRequest(
   }
 }
 
-const note =
-  'No new values will be written. Vault still has those from an earlier request that was reverted. To replace them, rotate the secret after the merge.';
+export type KeptContext = Pick<
+  ProposalContext,
+  | 'vault'
+  | 'call'
+  | 'view'
+  | 'fleet'
+  | 'records'
+  | 'clock'
+  | 'worker'
+  | 'cluster'
+  | 'secretSync'
+  | 'workloads'
+>;
 
-/** Removes the write from a plan. Overwriting isn't safe, because something may have started to use the values. */
-export function withExistingValues(state: ProposeState): ProposeState {
-  return withReviewNote({ ...state, sources: [], progress: { ...state.progress, written: undefined } }, note);
+/** Returns the requested keys that a path has, but that its ExternalSecret doesn't pass on. */
+export async function findKeptKeys(
+  context: KeptContext,
+  { target, path, sources }: RequestedValues,
+  existing: readonly KeyName[],
+): Promise<readonly KeyName[]> {
+  const reader = formatPlainName(target);
+  const stored = storedKeys(sources, existing).map((key) => ({ key, version: 0, reader }));
+  return (await findUnreadKeys(context, path, stored)).map(({ key }) => key);
+}
+
+/** Half of a key pair can't be kept, because the other half can't be generated for it. */
+export function storedKeys(
+  sources: readonly ValueSource[],
+  existing: readonly KeyName[],
+): readonly KeyName[] {
+  return sources
+    .map((each) => keyNamesOf([each]))
+    .flatMap((keys) => (keys.every((key) => existing.includes(key)) ? keys : []));
+}
+
+/** Whether nothing reads or writes the path. False if the bot can't check every cluster and tool. */
+export async function isUnused(context: KeptContext, path: VaultPath): Promise<boolean> {
+  const { secretSync, workloads, call } = context;
+  if (!seesEveryCluster(context) || secretSync.possibleReadersOf(path).length > 0) return false;
+  return (
+    (await workloads.otherHolders({ secrets: [], paths: [path], writtenPaths: [path] }, call)).length === 0
+  );
+}
+
+export interface UnfitValue {
+  readonly key: KeyName;
+  readonly cause: 'leaked' | 'revoked' | 'expired';
+}
+
+const causes = { leaked: 'has leaked', revoked: 'was revoked', expired: 'has expired' } as const;
+
+export function describeUnfit({ key, cause }: UnfitValue, where: string): string {
+  return `the value of ${key} that ${where} has kept ${causes[cause]}`;
+}
+
+/** Finds the first of these keys whose value in the newest version must not be used again. */
+export async function findUnfitValue(
+  context: KeptContext,
+  { path, metadata }: { readonly path: VaultPath; readonly metadata: SecretMetadata },
+  keys: readonly KeyName[],
+): Promise<UnfitValue | undefined> {
+  const { currentVersion } = metadata;
+  const isLeakErased =
+    keys.length > 0 && !isMarkedAsLeaked(metadata, 1) && (await hasLeakRecord(context, path));
+  const restored = findRestoredOutside(metadata, currentVersion);
+  return keys.flatMap((key): readonly UnfitValue[] => {
+    const { hasLeakedIn, inUse } = keyStateOf(setupOf(context, path), metadata, key);
+    if (isLeakErased || hasLeakedIn(currentVersion) || restored.includes(key))
+      return [{ key, cause: 'leaked' }];
+    if (inUse?.revoked !== undefined) return [{ key, cause: 'revoked' }];
+    const isExpired = inUse?.expires !== undefined && daysUntil(inUse.expires, context.clock.now()) <= 0;
+    return isExpired ? [{ key, cause: 'expired' }] : [];
+  })[0];
+}
+
+/** Other tools overwrite Vault's metadata, so the signed record counts too. */
+async function hasLeakRecord(context: KeptContext, path: VaultPath): Promise<boolean> {
+  const { records, call } = context;
+  const { paths } = await new LeakedObjects(records).list(call);
+  return leakedPathsOf(context, records)
+    .among(paths)
+    .some((each) => each.path === path);
+}
+
+/** The keys of a plan that get no new value. */
+export function keptKeysOf({ progress, sources }: ProposeState): readonly string[] {
+  const written: readonly string[] = keyNamesOf(sources);
+  return progress.where === undefined ? [] : progress.properties.filter((key) => !written.includes(key));
+}
+
+export function withoutKept(
+  sources: readonly ValueSource[],
+  kept: readonly KeyName[],
+): readonly ValueSource[] {
+  return sources.filter((each) => !keyNamesOf([each]).some((key) => kept.includes(key)));
+}
+
+/** Describes each key's value for the pull request. */
+export function describeKeys(
+  sources: readonly ValueSource[],
+  kept: readonly KeyName[],
+): readonly ProposedKey[] {
+  return describeValueSources(sources).map((each) =>
+    kept.includes(each.key) ? { key: each.key, made: 'stays as it is in Vault' } : each,
+  );
+}
+
+/** Overwriting a kept value isn't safe, because stored data or another system may depend on it. */
+export function keptNotes(kept: readonly KeyName[]): readonly string[] {
+  if (kept.length === 0) return [];
+  const values = plural(kept.length, 'value', 'values');
+  return [
+    `${nameKeys(kept)} ${plural(kept.length, 'keeps', 'keep')} the ${values} that Vault already has. To get ${plural(kept.length, 'a new one', 'new ones')}, rotate the secret after the merge.`,
+  ];
 }

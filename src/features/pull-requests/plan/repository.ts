@@ -102,6 +102,7 @@ export function snapshotAt(
     deployedElsewhere: (path) => ask((all, base) => all.deployedElsewhere?.({ ...base, path }) ?? []),
     units: () => ask((all, base) => all.unitsFollowing(base)),
     hasUnit: (unit) => ask((all) => all.hasUnit(unit)),
+    contentsOf: ({ id, path }) => ask((all, base) => all.contentsOf(id, { ...base, path })),
     buildersOf: (path) =>
       ask((all, base) => all.unitsBuilding({ ...base, path }).map(({ id }) => formatObjectName(id))),
     neededBy: (secret, which) => ask((all) => all.usersOfSecret(secret, which)),

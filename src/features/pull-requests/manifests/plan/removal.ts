@@ -1,12 +1,14 @@
 /** Plans the removal of a whole object from the repository. */
 
-import { join } from 'node:path/posix';
+import { basename, dirname, join } from 'node:path/posix';
 import { listInProse } from '../../../../core/text.ts';
 import { notEditable, planRefused } from '../../../../repository/errors.ts';
+import { kustomizationNames } from '../../../../repository/kustomization.ts';
 import type {
   ManifestChange,
   ManifestName,
   ManifestSettings,
+  PlannedFile,
   RepositorySnapshot,
 } from '../../../../repository/manifests.ts';
 import type { Note } from '../../../../repository/notes.ts';
@@ -27,8 +29,9 @@ import {
 } from '../../../../repository/yaml.ts';
 import { withChartVersion } from '../chart-version.ts';
 import type { LocatedObject } from '../find-object.ts';
-import { type Listing, unlistFile } from '../listing.ts';
+import { unlistFile } from '../listing.ts';
 import { type LocatedManifest, locateUnshared, plannedObject } from '../locate.ts';
+import { type AppRemoval, planAppRemoval } from '../new-app/remove-app.ts';
 import { otherClusterNotes } from '../other-clusters.ts';
 
 /** Removes the object's file and the entry that lists it, or only its document if others share the file. */
@@ -38,11 +41,13 @@ export async function planRemovedObject(
   name: ManifestName,
 ): Promise<ManifestChange> {
   const located = await locateUnshared(settings, snapshot, name);
-  const plan = await planRemoval(snapshot, located, name);
-  return withChartVersion(located.survey, located.found.file.isInChart, plan);
+  const plan = await planRemoval(settings, snapshot, located, name);
+  const isChartLeft = located.found.file.isInChart && plan.object.declaration === undefined;
+  return withChartVersion(located.survey, isChartLeft, plan);
 }
 
 async function planRemoval(
+  settings: ManifestSettings,
   snapshot: RepositorySnapshot,
   located: LocatedManifest,
   name: ManifestName,
@@ -60,17 +65,28 @@ async function planRemoval(
   const remainingText = withoutDocument(file, object.documentIndex);
   if (remainingText !== undefined)
     return { files: [{ path: file.path, text: remainingText }], notes, object: planned };
-  const listing = unlistFile(survey, file.path, await hasDependencies(survey));
-  await assertNoOtherReferences(survey, file.path, listing);
+  const listing: Pick<AppRemoval, 'files' | 'notes'> & Partial<AppRemoval> =
+    unlistFile(survey, file.path, await hasDependencies(survey)) ??
+    (await planAppRemoval(settings, snapshot, survey.covering, planned));
+  const { declaration } = listing;
+  const files = [{ path: file.path, remove: true } as const, ...listing.files];
+  const removed = files.flatMap((each) => ('remove' in each ? each.path : []));
+  const folders =
+    declaration === undefined ? [] : [dirname(file.path), ...removed.filter(isKustomization).map(dirname)];
+  for (const path of new Set([...removed, ...folders])) await assertNoOtherReferences(survey, path, files);
   return {
-    files: [{ path: file.path, remove: true }, ...listing.files],
+    files,
     notes: [
       ...notes,
       ...listing.notes,
       ...((await isSearchable(snapshot.repository)) ? [] : [partialSearchNote]),
     ],
-    object: planned,
+    object: { ...planned, ...(declaration && { declaration }) },
   };
+}
+
+function isKustomization(path: string): boolean {
+  return kustomizationNames.includes(basename(path));
 }
 
 async function hasDependencies({ repository, covering, tool }: Survey): Promise<boolean> {
@@ -99,11 +115,14 @@ async function assertNotNeededByFlux(
   });
 }
 
-async function assertNoOtherReferences(survey: Survey, path: string, { files }: Listing): Promise<void> {
-  const changed = files.flatMap((file) => ('text' in file ? [file] : []));
+async function assertNoOtherReferences(
+  survey: Survey,
+  path: string,
+  files: readonly PlannedFile[],
+): Promise<void> {
   const others = (await kustomizationsReferencing(survey.repository, path)).filter((each) => {
-    const after = changed.find((file) => file.path === each);
-    return after === undefined || referencesFile(after, path);
+    const after = files.find((file) => file.path === each);
+    return after === undefined || ('text' in after && referencesFile(after, path));
   });
   if (others.length > 0)
     throw notEditable(

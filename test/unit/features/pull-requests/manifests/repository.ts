@@ -85,6 +85,7 @@ export function snapshotOf(
     deployedElsewhere: async () => [],
     units: async () => [],
     hasUnit: async () => false,
+    contentsOf: async () => undefined,
     buildersOf: async () => [],
     neededBy: async () => [],
   };

@@ -57,7 +57,7 @@ export const adopt = defineCommand({
   guide: 'databases.md',
   examples: [
     'secret adopt home/paperless db-password',
-    'secret adopt home/mealie db-password --database paperless-db --user mealie',
+    'secret adopt home/paperless db-password --database paperless-db --user paperless',
     'secret adopt home/wallabag password --overlap',
   ],
   permission: 'propose',

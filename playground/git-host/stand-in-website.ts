@@ -71,8 +71,10 @@ function requireOpenPull(gitHost: GitHostStandIn, number: number): PullRequest {
 
 /** Performs an action on a pull request. Throws the Git host's error message if the action is rejected. */
 async function actOnPull(gitHost: GitHostStandIn, { act, number, login }: PullAction): Promise<void> {
-  const pull = requireOpenPull(gitHost, number);
   const person = gitHost.as(login);
+  const merged = gitHost.pulls().find((each) => each.number === number && each.merged !== undefined);
+  if (act === 'approve' && merged !== undefined) return person.comment(number, `/approve ${merged.head}`);
+  const pull = requireOpenPull(gitHost, number);
   switch (act) {
     case 'approve':
       return person.review(number, 'approve');

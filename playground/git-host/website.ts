@@ -2,7 +2,7 @@
 
 import type { FileShown } from './read-diff.ts';
 
-/** The actions that a user can perform on a pull request's page. */
+/** The actions that a user can perform on a pull request's page. After the merge, `approve` posts the bot's comment. */
 export const pullActs = ['approve', 'push', 'merge', 'close'] as const;
 export type PullAct = (typeof pullActs)[number];
 

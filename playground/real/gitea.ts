@@ -82,11 +82,12 @@ export function giteaHost(options: GiteaHostOptions): GitHostWebsite {
       return Promise.all(newestFirst.map(describe));
     },
     async act(action) {
-      await acts[action.act](
-        accountOf(options, action.login),
-        at,
-        await requireOpenPull(options, at, action.number),
-      );
+      const { act, number, login } = action;
+      const person = accountOf(options, login);
+      const { merged, head } = Pull.parse(await options.admin.need('GET', `${at}/pulls/${number}`));
+      if (act === 'approve' && merged)
+        await callAs(person, 'POST', `${at}/issues/${number}/comments`, { body: `/approve ${head.sha}` });
+      else await acts[act](person, at, await requireOpenPull(options, at, number));
     },
     async read({ number, path }) {
       const { content } = await readFile(options, at, await requireOpenPull(options, at, number), path);

@@ -22,15 +22,15 @@ export interface ExampleFile extends TextFile {
   readonly isMixed?: boolean;
 }
 
-/** Infers the formatting from the nearest neighbour. */
-export function inferFormatting(neighbours: readonly ExampleFile[]): Formatting {
+/** Infers the formatting from the nearest neighbour. With `apiVersion`, it takes no schema of another version. */
+export function inferFormatting(neighbours: readonly ExampleFile[], apiVersion?: string): Formatting {
   const [first] = neighbours;
   if (first === undefined) return defaultFormatting;
   const { text } = first;
   const comment = neighbours
     .filter(({ isMixed }) => isMixed !== true)
     .map((each) => schemaComment(each.text))
-    .find((each) => each !== undefined);
+    .find((each) => each !== undefined && !isForOtherVersion(each, apiVersion));
   const list = /^([ ]*)[\w.-]+:[ \t]*\r?\n([ ]*)- /m.exec(text);
   return {
     marker: /^(?:#.*\r?\n)*---/.test(text),
@@ -39,6 +39,12 @@ export function inferFormatting(neighbours: readonly ExampleFile[]): Formatting 
     indentLists: list === null || (list[2] ?? '').length > (list[1] ?? '').length,
     eol: detectEol(text),
   };
+}
+
+/** Schema catalogues end a file's name with the API version, as in `externalsecret_v1beta1.json`. */
+function isForOtherVersion(comment: string, apiVersion: string | undefined): boolean {
+  const version = /[_/-](v\d+(?:(?:alpha|beta)\d+)?)\.json$/.exec(comment)?.[1];
+  return apiVersion !== undefined && version !== undefined && version !== apiVersion.split('/').at(-1);
 }
 
 /** Threat: the comment has a character that the deployer's YAML parser takes for a line break. */

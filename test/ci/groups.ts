@@ -113,7 +113,7 @@ export const groups: Readonly<Record<string, Group>> = {
       'test/unit/features/pull-requests/**/goldens/*',
     ],
     tests: [
-      'real/{argo-cd,changed-secret,crash-propose*,gitops,new-secret}',
+      'real/{argo-cd,changed-secret,crash-propose*,gitops,new-secret,round-trip}',
       'unit/{features/{migrate,pull-requests},repository,workflows/proposals}/**',
     ],
   },

@@ -73,6 +73,7 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'kubectl describe ${}': { fill: [['deployment/chatelaine -n chatelaine'], ['clustersecretstore vault']] },
   'kubectl scale ${} --replicas=${}': { runBy: 'test/real/outages.test.ts' },
   'kubectl describe pod -n ${} ${}': { fill: [['default', 'asked']] },
+  'kubectl delete ${} -n ${} ${} --ignore-not-found': { fill: [['externalsecret', 'default', 'gone']] },
   'kubectl delete pod -n ${} ${}': { fill: [['default', 'asked']] },
   'kubectl get pvc -n ${}': { fill: [['chatelaine']] },
   'kubectl exec -n ${} ${} -- bao status': { fill: [['chatelaine', 'deploy/chatelaine']], fails: noNode },

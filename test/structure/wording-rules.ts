@@ -19,6 +19,7 @@ export const searchText = {
     'src/adapters/external-secrets/user-pair.ts': 1,
     'src/adapters/external-secrets/sync/rules.ts': 1,
     'src/adapters/workloads/pod.ts': 2,
+    'src/features/pull-requests/manifests/new-app/remove-app.ts': 1,
     'src/repository/formatting.ts': 1,
     'src/worker/logins/protocols/s3.ts': 1,
   },

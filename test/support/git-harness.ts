@@ -120,6 +120,7 @@ export interface GitHarnessOptions {
   /** The bot's role in the leader election. Default: leader. */
   readonly role?: () => Role;
   readonly isQuiet?: () => boolean;
+  readonly alertsChannel?: string;
 }
 
 /**
@@ -220,6 +221,7 @@ export function openGitHarness(options: GitHarnessOptions = {}): GitHarness {
     conflictMs: 0,
     role: options.role ?? (() => 'leader'),
     isQuiet: options.isQuiet,
+    alertsChannel: options.alertsChannel,
     pollMs: 20,
     applyMs: 2_000,
     syncMs: 2_000,

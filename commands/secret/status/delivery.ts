@@ -61,9 +61,13 @@ export function readersTable({ readers }: Secret, now: number): NonNullable<Card
  * Describes a new secret whose value hasn't been written to Vault yet. External Secrets reports an error in this
  * state, but nothing is broken.
  */
-export function describeAwaitedValue(secret: Secret, paths: readonly PathStatus[]): DeliveryReport {
+export function describeAwaitedValue(
+  secret: Secret,
+  all: readonly PathStatus[],
+  isWithheld: (key: string) => boolean,
+): DeliveryReport {
   const { name } = secret;
-  // If the value were meant to be generated, the bot would have written it already.
+  const paths = all.map((each) => ({ ...each, missing: each.missing.filter((key) => !isWithheld(key)) }));
   const enter = ({ missing }: PathStatus): Action => enterValueAction({ target: name, properties: missing });
   return {
     title: `${name} is waiting for its first value`,

@@ -207,15 +207,25 @@ function drawCheck(sign, tone, name, words) {
 }
 
 function drawActs({ state }) {
-  if (state === 'merged' || state === 'closed')
-    return [h('p', { class: 'facts' }, `This pull request is ${state}.`)];
+  const facts = state === 'open' ? [] : [h('p', { class: 'facts' }, `This pull request is ${state}.`)];
+  if (state === 'closed') return facts;
   const button = (act, label, look) =>
     h(
       'button',
       { type: 'button', class: `slack-button ${look}`, 'data-focus': act, onclick: () => run(act) },
       label,
     );
+  const buttons =
+    state === 'merged'
+      ? [button('approve', 'Comment /approve', '')]
+      : [
+          button('approve', 'Approve', 'primary'),
+          button('merge', 'Merge', ''),
+          button('push', 'Push another commit', ''),
+          button('close', 'Close', 'danger'),
+        ];
   return [
+    ...facts,
     h(
       'fieldset',
       { class: 'accounts' },
@@ -237,14 +247,7 @@ function drawActs({ state }) {
         ),
       ),
     ),
-    h(
-      'div',
-      { class: 'buttons' },
-      button('approve', 'Approve', 'primary'),
-      button('merge', 'Merge', ''),
-      button('push', 'Push another commit', ''),
-      button('close', 'Close', 'danger'),
-    ),
+    h('div', { class: 'buttons' }, ...buttons),
     h('p', { class: 'problem', role: 'alert', hidden: true }),
   ];
 }

@@ -47,6 +47,7 @@ export interface VersionState
     | { readonly isLeaked?: true | undefined; readonly leakedKeys?: KeyName[] | undefined }
     | undefined;
   readonly passwordChange?: 'none' | 'unknown' | undefined;
+  readonly awaitedKeys?: KeyName[] | undefined;
   /** Set if a person writes the version with this command. */
   readonly command?: string | undefined;
   /** Set if nothing shows that the person's version replaces a leaked value. */

@@ -9,7 +9,7 @@
 import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import type { Clock } from '../../core/clock.ts';
-import { formatObjectName } from '../../core/names/names.ts';
+import { type Actor, formatObjectName } from '../../core/names/names.ts';
 import type { GitHost, Proposal } from '../../core/ports/git-host.ts';
 import { dayMs } from '../../core/time.ts';
 import { keyNamesOf } from '../../keys/values/sources.ts';
@@ -55,7 +55,7 @@ export async function convertProposal(
       progress: {
         ...progressOf(old, mount),
         approvers: findApprovers(git.settings, old.actor),
-        ...pullRequestFields(pull, git.settings),
+        ...pullRequestFields(pull, git.settings, old.actor),
       },
       ...(old.story.change === 'edit' && {
         edit: { base, url: `${url}/compare/${base}...${old.branch}?expand=1` },
@@ -71,9 +71,10 @@ export async function convertProposal(
 function pullRequestFields(
   pull: Proposal | undefined,
   settings: Pick<ProposalServices, 'approval'>,
+  requester: Actor,
 ): Pick<ProposalProgress, 'proposal' | 'approval'> {
   if (pull === undefined) return {};
-  return { proposal: { number: pull.number, url: pull.url }, approval: firstApproval(settings) };
+  return { proposal: { number: pull.number, url: pull.url }, approval: firstApproval(settings, requester) };
 }
 
 /** Checks the rules that every record written by the old release follows. */

@@ -18,19 +18,29 @@ import type { ProposalServices } from '../../workflows/proposals/services.ts';
 /** The status text of a pull request that has no reviews yet. */
 const notReviewed = 'needs approval from someone other than the requester';
 
+const needsTwo = 'needs two approvals because it was requested from a terminal';
+
 /**
  * Returns the initial state of the approval step on the card. The step is skipped if the configuration lets anybody
  * approve by merging.
  */
-export function firstApproval({ approval }: Pick<ProposalServices, 'approval'>): StepProgress {
+export function firstApproval(
+  { approval }: Pick<ProposalServices, 'approval'>,
+  requester: Pick<Actor, 'surface'>,
+): StepProgress {
   return approval === 'anybody'
     ? { state: 'skipped', text: 'merging counts as approval' }
-    : { state: 'working', text: notReviewed };
+    : { state: 'working', text: approvalsNeeded(requester) === 1 ? notReviewed : needsTwo };
+}
+
+/** A requester at a terminal is anonymous. Of two different people, at least one is not the requester. */
+export function approvalsNeeded({ surface }: Pick<Actor, 'surface'>): 1 | 2 {
+  return surface === 'terminal' ? 2 : 1;
 }
 
 export interface ApprovalStatus extends NewStatus {
   /**
-   * Set if one approval is needed and nobody has given any. The card then omits the status description, which would
+   * Set if nobody has given an approval. The card then omits the status description, which would
    * only repeat that approval is needed.
    */
   readonly isUnreviewed?: true;
@@ -126,11 +136,10 @@ export async function showApproval(
 /**
  * Computes the `chatelaine/second-person` status of a pull request's head commit. It succeeds only if someone other
  * than the requester has approved that exact commit. The bot's account, the author's account and accounts missing
- * from `git.people` don't count. A requester at a terminal is anonymous, so two different people must approve: at
- * least one of them is not the requester.
+ * from `git.people` don't count.
  */
 export function evaluateApproval(approval: Approval): ApprovalStatus {
-  const peopleNeeded = approval.requester.surface === 'terminal' ? 2 : 1;
+  const peopleNeeded = approvalsNeeded(approval.requester);
   const latest = latestReviews(approval.reviews).filter(({ verdict }) => verdict === 'approved');
   const attributed = latest.map((review) => ({ review, account: ownersOfAccount(review.by, approval) }));
   const atHead = attributed.filter(({ review }) => review.commit === approval.proposal.head);
@@ -140,8 +149,8 @@ export function evaluateApproval(approval: Approval): ApprovalStatus {
     const logins = counted.map(({ review }) => review.by).join(' and ');
     return { ...status('success', `approved by ${logins}`), approvers };
   }
-  if (peopleNeeded === 1 && attributed.length === 0)
-    return { ...status('pending', notReviewed), isUnreviewed: true };
+  if (attributed.length === 0)
+    return { ...status('pending', peopleNeeded === 1 ? notReviewed : needsTwo), isUnreviewed: true };
   return status('pending', pendingReason(attributed, approval.proposal.head));
 }
 
@@ -216,5 +225,5 @@ function pendingReason(attributed: readonly AttributedReview[], head: CommitId):
   }
   if (refused !== undefined)
     return `still needs an approval. The existing review doesn’t count, because ${refused.account.reason}`;
-  return 'needs two approvals because it was requested from a terminal';
+  return needsTwo;
 }

@@ -15,6 +15,7 @@ import type { VaultPath } from '../../core/names/names.ts';
 import { assertPermitted, type Permit } from '../../core/permit.ts';
 import { nameKeys, plural } from '../../core/text.ts';
 import { notesAfterMerge } from '../../repository/notes.ts';
+import { nameApprovers } from '../../workflows/proposals/approval-wording.ts';
 import type { ProposalProgress, StepProgress } from '../../workflows/proposals/proposal.ts';
 
 type CardContent = Pick<Card, 'state' | 'title' | 'lines' | 'fields' | 'actions'>;
@@ -151,23 +152,21 @@ export function pullRequestLinks({ proposal }: ProposalProgress): readonly Link[
  * Names the approvers. The first version of the message must include them, because Slack doesn't notify people who
  * are mentioned in an edit.
  */
-export function approverLines({ approvers, approval }: ProposalProgress): readonly Text[] {
+export function approverLines(progress: ProposalProgress): readonly Text[] {
+  const { approvers, approval, needsTwo } = progress;
   if (approval?.state === 'skipped') return ['Merging the pull request counts as approval.'];
   if (Array.isArray(approvers) && approvers.length === 0)
     return [
       'No one can approve this pull request, because git.people in the configuration doesn’t list anyone else.',
     ];
-  return [[...namePeople(approvers), ' must approve the pull request. After that, it can be merged.']];
-}
-
-export function namePeople(approvers: ProposalProgress['approvers']): Exclude<Text, string> {
-  if (approvers === undefined) return ['Someone other than the requester'];
-  if (typeof approvers === 'string') return [`Another member of ${approvers}`];
-  const last = approvers.length - 1;
-  return approvers.flatMap((id, index) => [
-    ...(index === 0 ? [] : [index === last ? ' or ' : ', ']),
-    { person: { id, name: id, surface: 'slack' as const } },
-  ]);
+  if (Array.isArray(approvers) && approvers.length === 1 && needsTwo)
+    return [
+      'A request from a terminal needs two approvals, but git.people in the configuration lists only one person. Close the pull request, and run the command in Slack instead.',
+    ];
+  const why = needsTwo ? ', because it was requested from a terminal' : '';
+  return [
+    [...nameApprovers(progress), ` must approve the pull request${why}. After that, it can be merged.`],
+  ];
 }
 
 /** The command that permanently deletes a path. The bot has no permission to do that. */

@@ -7,7 +7,7 @@ import type { SecretPathTemplate } from '../../core/names/path-templates.ts';
 import { type DoctorCheck, findingsFor } from '../../core/ports/doctor.ts';
 import type { GitHost } from '../../core/ports/git-host.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
-import { describeScore, learnVaultPaths } from '../../repository/naming/vault-paths.ts';
+import { describePattern, describeScore, learnVaultPaths } from '../../repository/naming/vault-paths.ts';
 import { yamlFiles } from '../../repository/references.ts';
 import type { DoctorSource } from '../feature.ts';
 import { repositoryReader } from './plan/repository.ts';
@@ -36,7 +36,10 @@ export function pathConventionCheck(
       if (configured === undefined) {
         const question = isWeak(score) ? '. Slack asks for the path if it is unclear' : '';
         return [
-          findings.ok(what, `learned from your ExternalSecrets, usually ${learned.pattern}${question}`),
+          findings.ok(
+            what,
+            `learned from your ExternalSecrets, usually ${describePattern(learned.pattern)}${question}`,
+          ),
         ];
       }
       const evidence = `gitops.secretPath is ${configured}`;

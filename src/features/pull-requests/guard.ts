@@ -12,6 +12,7 @@ import { rejectedError } from '../../engine/records/rejected.ts';
 import { existingKeyNames } from '../../keys/selection/existing.ts';
 import { dottedNames, readKeysOfVersions } from '../../keys/selection/versions.ts';
 import type { Guard } from '../../workflows/gate/guard.ts';
+import { approvalComment } from '../../workflows/proposals/approval-wording.ts';
 import type { ProposalProgress, ProposalRecord } from '../../workflows/proposals/proposal.ts';
 import type { ProposalServices } from '../../workflows/proposals/services.ts';
 import { mayBeInMount } from '../../workflows/proposals/views.ts';
@@ -114,6 +115,12 @@ function assertEditIsKnown(record: ProposalRecord, pull: Proposal): void {
   });
 }
 
+function howToApproveLate(pull: Proposal | undefined): string {
+  return pull?.state === 'merged'
+    ? `It is already merged, so they must comment \`${approvalComment(pull.head)}\` on it. `
+    : '';
+}
+
 /** While the Git host can't be read, the record may be outdated, and the approval may already have been given. */
 async function notApprovedYet(
   { properties: keys, proposal, target }: ProposalProgress,
@@ -123,8 +130,9 @@ async function notApprovedYet(
   const refusal = { code: 'not-permitted', activity: 'checking the approval' } as const;
   const held = `the initial value for ${listInProse(keys)} can’t be written until`;
   const request = `pull request #${proposal?.number ?? 0}`;
+  let pull: Proposal | undefined;
   try {
-    if (proposal !== undefined) await gitHost?.proposal(proposal.number, call);
+    pull = proposal && (await gitHost?.proposal(proposal.number, call));
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
     const problem = `${held} Chatelaine can check ${request}: ${error.problem}`;
@@ -133,6 +141,6 @@ async function notApprovedYet(
   return errorBeforeChange({
     ...refusal,
     problem: `${held} someone else approves ${request}`,
-    next: `The value will be written automatically once the pull request is approved. See ${proposal?.url ?? target}`,
+    next: `${howToApproveLate(pull)}Chatelaine continues automatically once the pull request is approved. See ${proposal?.url ?? target}`,
   });
 }

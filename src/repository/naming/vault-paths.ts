@@ -74,6 +74,12 @@ export function learnVaultPaths(readers: readonly PathReader[], files: Iterable<
   };
 }
 
+/** Shows a pattern without the placeholders that only the learning uses. */
+export function describePattern(pattern: string): string {
+  const shown = pattern.replaceAll('{stem}', '{name}').replaceAll('{rest}', '{purpose}');
+  return pattern.includes('{stem}') ? `${shown}, without a suffix such as -secret` : shown;
+}
+
 /** For example: `matches 41 of your 44 secrets`. */
 export function describeScore({ matches, total }: Score, noun = 'secret'): string {
   return `${isWeak({ matches, total }) ? 'only ' : ''}matches ${matches} of your ${count(total, noun)}`;

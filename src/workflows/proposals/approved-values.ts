@@ -3,7 +3,7 @@
 import type { ApprovedKeys } from '../../changes/operations/set/plan.ts';
 import type { Call } from '../../core/async/call.ts';
 import type { GitHost } from '../../core/ports/git-host.ts';
-import { userProvidedNames } from '../../keys/values/sources.ts';
+import { keyNamesOf, userProvidedNames } from '../../keys/values/sources.ts';
 import type { ProposalRecord } from './proposal.ts';
 import { assertNotPublished, type PublicText } from './published-texts.ts';
 import type { ProposalContext } from './services.ts';
@@ -26,6 +26,7 @@ export async function approvedValues(
       target: targetInView(gitops, record),
       path,
       names: userProvidedNames(sources),
+      allKeys: keyNamesOf(sources),
       assertNotPublished: async (values, entering) =>
         assertNotPublished(values, progress, await readPublicTexts(gitHost, record, entering)),
     };

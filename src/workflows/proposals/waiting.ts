@@ -2,11 +2,13 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
-import type { Link } from '../../core/cards/card.ts';
+import type { Link, Text } from '../../core/cards/card.ts';
 import type { Section } from '../../core/cards/sections.ts';
 import type { Actor } from '../../core/names/names.ts';
 import type { ResultEntry, ResultFacts } from '../../core/result/schema.ts';
 import type { View } from '../../engine/operation.ts';
+import { generatedSources, keyNamesOf } from '../../keys/values/sources.ts';
+import { lateApprovalLine } from './approval-wording.ts';
 import { changeWords, type ProposalRecord, proposalSubject } from './proposal.ts';
 import type { ProposalServices } from './services.ts';
 import { scanProposals } from './stored-proposals.ts';
@@ -19,8 +21,15 @@ interface Viewer extends View {
   readonly noSigningKey?: unknown;
 }
 
+interface WaitingPullRequest extends ResultEntry<'pullRequests'> {
+  /** Says what it is waiting for. */
+  readonly lines: readonly Text[];
+  /** The keys that nobody should give a value now, because it has to be approved first or generates them itself. */
+  readonly withheld: readonly string[];
+}
+
 export interface WaitingPullRequests {
-  readonly found: readonly (ResultEntry<'pullRequests'> & { readonly change: string })[];
+  readonly found: readonly WaitingPullRequest[];
   /** Why they couldn't be listed. */
   readonly problem?: string;
 }
@@ -38,16 +47,38 @@ export async function findWaitingPullRequests(
   }).recover(({ problem }) => ({ found: [], problem }));
 }
 
-function pullRequestOf({ progress, merged }: ProposalRecord): WaitingPullRequests['found'] {
+function pullRequestOf(record: ProposalRecord): WaitingPullRequests['found'] {
+  const { progress, merged } = record;
   const { proposal, target, approval, closed } = progress;
   if (proposal === undefined || closed === true) return [];
   const isApproved = approval?.state === 'done' || approval?.state === 'skipped';
   const beforeMerge = isApproved ? 'merge' : 'approval';
   const afterMerge = merged === undefined ? 'attention' : 'values';
   const waitsFor = progress.merged === undefined ? beforeMerge : afterMerge;
+  const lines = linesAbout(record, proposal.number, states[waitsFor]);
+  return [{ ...proposal, target, waitsFor, lines, withheld: withheldKeys(record) }];
+}
+
+function linesAbout(
+  { progress, merged, revised, unapproved }: ProposalRecord,
+  number: number,
+  usual: string,
+): WaitingPullRequests['found'][number]['lines'] {
+  const isUnfollowed = progress.merged === undefined && revised?.problem !== undefined;
+  const state = isUnfollowed ? 'has an edit that Chatelaine can’t follow' : usual;
   return [
-    { ...proposal, target, waitsFor, change: `${changeWords[progress.change]} ${proposalSubject(progress)}` },
+    `Pull request #${number} to ${changeWords[progress.change]} ${proposalSubject(progress)} ${state}.`,
+    ...(unapproved === undefined || merged !== undefined ? [] : [lateApprovalLine(progress, unapproved)]),
   ];
+}
+
+function withheldKeys({ merged, sources, revised }: ProposalRecord): readonly string[] {
+  if (merged !== undefined) return keyNamesOf(generatedSources(sources));
+  return [...keyNamesOf(sources), ...(revised?.shown?.properties ?? [])];
+}
+
+export function isWithheld({ found }: WaitingPullRequests, key: string): boolean {
+  return found.some(({ withheld }) => withheld.includes(key));
 }
 
 const states: Readonly<Record<ResultEntry<'pullRequests'>['waitsFor'], string>> = {
@@ -63,12 +94,7 @@ const maxShown = 5;
 export function pullRequestSection({ found, problem }: WaitingPullRequests): Section {
   const shown = found.slice(0, maxShown);
   const more = found.length - shown.length;
-  const lines = [
-    ...shown.map(
-      ({ number, change, waitsFor }) => `Pull request #${number} to ${change} ${states[waitsFor]}.`,
-    ),
-    ...(more > 0 ? [`And ${more} more.`] : []),
-  ];
+  const lines = [...shown.flatMap((each) => each.lines), ...(more > 0 ? [`And ${more} more.`] : [])];
   const links = shown.map(({ number, url }): Link => ({ label: `Open pull request #${number}`, url }));
   return {
     ...(shown.length > 0 && { lines, links }),

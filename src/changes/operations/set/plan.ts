@@ -66,6 +66,8 @@ export interface ApprovedKeys {
   readonly target: string;
   readonly path: VaultPath;
   readonly names: readonly KeyName[];
+  /** All keys that it adds, including those that are generated once `names` have values. */
+  readonly allKeys: readonly KeyName[];
   /** Throws value-leaks if the merged files contain one of the values, since it is then no longer secret. */
   assertNotPublished(values: SecretValues, call: Call): Promise<void>;
 }
@@ -104,6 +106,7 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   return {
     ...state,
     ...parsing,
+    ...(!options.isRestore && awaitedKeysOf(approved, plan)),
     properties: keys.map((name) => chooseKey(tree, name)),
     ...issuedValues(
       metadata,
@@ -123,6 +126,19 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
       ),
     ],
   };
+}
+
+/** An ExternalSecret can't sync until it has all its keys, so only the last write of a pull request is delivered. */
+function awaitedKeysOf(
+  approved: readonly ApprovedKeys[],
+  { state, keys, existing }: VersionPlan,
+): Pick<SetState, 'awaitedKeys'> {
+  const own = approved.find(
+    ({ path, names }) =>
+      path === state.path && keys.every((key) => names.includes(key) && !existing.includes(key)),
+  );
+  const awaitedKeys = own?.allKeys.filter((key) => !keys.includes(key) && !existing.includes(key)) ?? [];
+  return awaitedKeys.length === 0 ? {} : { awaitedKeys };
 }
 
 /** An object changes with the keys inside it. */

@@ -12,7 +12,7 @@ import {
 import { adviceLine, errorLines } from '../../../core/cards/error-card.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import { runsPods } from '../../../core/ports/workloads.ts';
-import { nameOrCount, plural } from '../../../core/text.ts';
+import { nameKeys, nameOrCount, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { isValueSuspect } from '../../delivery/blame.ts';
 import { adviceLines, canSync, syncAction } from '../../delivery/cards/advice.ts';
@@ -66,6 +66,8 @@ export function versionCard(fullState: VersionState, status: OperationStatus, wo
   const { fault } = status;
   if (fullState.replacedBy !== undefined) return replacedCard(fullState, fullState.replacedBy);
   const lines = [...(wording.lines ?? []), ...noWayBackLines(fullState)];
+  if (fullState.awaitedKeys !== undefined && status.phase === 'ended' && fault === undefined)
+    return savedCard(fullState, fullState.awaitedKeys, wording);
   return deliveryCard(fullState, status, (state) => ({
     working: {
       title: `${wording.gerund} ${describeSubject(state)}`,
@@ -100,6 +102,22 @@ function replacedCard(
     state: 'info',
     title: `The failed change of ${describeSubject(state)} was ${isUndo ? 'undone' : 'replaced'}`,
     lines: [`Version ${state.write.version} didn’t work, and v${version} has been delivered since.`],
+  };
+}
+
+/** The result of a write that a pull request delivers, together with its other keys. */
+function savedCard(state: VersionState, awaited: readonly string[], wording: VersionWording): Card {
+  const doubts = unknownWriterLines(state, wording);
+  return {
+    state: doubts.length === 0 ? 'info' : 'warning',
+    title: `Saved ${describeSubject(state)} in Vault`,
+    lines: [
+      `It is delivered together with ${nameKeys(awaited)}, so the pull request’s message has the result.`,
+      ...doubts,
+      ...unsavedMetadataLines(state),
+      ...(wording.lines ?? []),
+    ],
+    steps: [wording.write ?? writeStep(state)],
   };
 }
 

@@ -50,22 +50,34 @@ export function versionSteps<State extends VersionState>(
       noteLateLeak(context, metadata, action === 'rollback');
       return moreMetadata?.(context.state, metadata) ?? {};
     });
+  const sync = unlessAwaited<State>((context) => syncAndTest(context, writeOf(context)));
   return [
     { name: 'prepare', run: prepare },
     { name: write.name, run: (context) => write.run(context).then(() => aimLoginChecks(context)) },
     // The author is recorded meanwhile, so that it doesn't delay the new value.
-    { name: 'sync', run: (context) => settleAll([record(context), syncAndTest(context, writeOf(context))]) },
-    { name: 'restart', run: (context) => restartAndTest(context, writeOf(context), restartUnlessUndone) },
+    { name: 'sync', run: (context) => settleAll([record(context), sync(context)]) },
+    {
+      name: 'restart',
+      run: unlessAwaited<State>((context) => restartAndTest(context, writeOf(context), restartUnlessUndone)),
+    },
     {
       name: 'prove',
-      run: (context) =>
+      run: unlessAwaited<State>((context) =>
         verifyVersion(context)
           .then(() => noteWayBack(context))
           .then(() => afterVerifying?.(context)),
+      ),
     },
     // Last comes the undo, even after an error: engine/run.ts calls `startAfter` in rollback/trigger.ts, which
     // hands over to a rollback if the value broke an app or was refused. Otherwise, verdict/verdict.ts colours the card.
   ] as const satisfies readonly OperationStep<State>[];
+}
+
+/** Skips a step of the delivery if a pull request has yet to write other keys, and then delivers this version too. */
+function unlessAwaited<State extends VersionState>(
+  run: OperationStep<State>['run'],
+): OperationStep<State>['run'] {
+  return (context) => (context.state.awaitedKeys === undefined ? run(context) : Promise.resolve());
 }
 
 async function prepare(context: StepContext<VersionState>): Promise<void> {

@@ -59,7 +59,10 @@ export function findArgoSites(context: SiteContext, namespace: Namespace): reado
  */
 export function manualArgoSite(context: SiteContext, namespace: Namespace): Site {
   const search = startSearch(context, namespace);
-  const others = objectsOfKind(context.checkout.files, 'Application').filter(isApplication);
+  // An Application that the cluster doesn't have may be in a directory for disabled ones.
+  const isInUse = ({ name }: { readonly name: string }): boolean =>
+    search.applications.length === 0 || search.applications.some((each) => each.name === name);
+  const others = objectsOfKind(context.checkout.files, 'Application').filter(isApplication).filter(isInUse);
   const patterns = others
     .map((each) => declarationPattern(each, undefined))
     .filter(
@@ -143,7 +146,11 @@ function applicationPattern({ unit, tool, objects }: ClassifiedUnit): string {
     .filter((each) => isApplication(each) && each.name !== unit.id.name)
     .map((each) => declarationPattern(each, textOf(valueAt(each.plain, 'spec', 'destination', 'namespace'))))
     .filter((pattern) => isUnder(pattern, unit.path));
-  return mostCommon(patterns) ?? join(unit.path, tool === 'helm' ? 'templates' : '', '{app}.yaml');
+  const forApps = patterns.filter((each) => !isInfrastructure(each));
+  return (
+    mostCommon(forApps.length > 1 ? forApps : patterns) ??
+    join(unit.path, tool === 'helm' ? 'templates' : '', '{app}.yaml')
+  );
 }
 
 interface NewApplication {

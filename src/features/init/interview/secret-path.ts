@@ -3,7 +3,7 @@
 import { isWeak, type Score } from '../../../core/leave-one-out.ts';
 import { defaultSecretPath, SecretPathTemplate } from '../../../core/names/path-templates.ts';
 import type { VaultStore } from '../../../core/ports/survey.ts';
-import { describeScore } from '../../../repository/naming/vault-paths.ts';
+import { describePattern, describeScore } from '../../../repository/naming/vault-paths.ts';
 import type { Files } from '../site/applied.ts';
 import type { SecretFiles } from '../site/secret-files.ts';
 import { learnStorePaths } from '../stores/conventions.ts';
@@ -18,7 +18,7 @@ export async function chooseSecretPath(
   const { score, pattern, template } = learnStorePaths(store?.reads ?? [], files.keys());
   const isUnsure = isWeak(score);
   if (store !== undefined)
-    prompt.say(scoredLine(`Vault path for new secrets: ${template ?? pattern}`, score));
+    prompt.say(scoredLine(`Vault path for new secrets: ${template ?? describePattern(pattern)}`, score));
   if (!isUnsure && !prompt.hasAnswer('secretPath'))
     return score.total < 2 || template === defaultSecretPath ? undefined : template;
   if (skipsOptional(prompt, 'secretPath')) return undefined;

@@ -35,7 +35,7 @@ import { qualifiedTarget } from '../../../workflows/proposals/views.ts';
 import { plannedWrite } from '../apply/write-values.ts';
 import { planDatabaseUser, userForNewPassword } from './database-user.ts';
 import {
-  describeKeys,
+  describeProposedKeys,
   describeUnfit,
   findKeptKeys,
   findUnfitValue,
@@ -106,7 +106,7 @@ export async function planAddition(
     },
     path,
     readers,
-    keys: describeKeys(sources, kept),
+    keys: describeProposedKeys(sources, kept),
     reason,
   };
   const progress = {

@@ -8,6 +8,7 @@ import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { quoteIfWord } from '../../../core/text.ts';
 import { type Secret, singlePath } from '../../../engine/permissions/visible-secrets.ts';
 import { existingKeyNames } from '../../../keys/selection/existing.ts';
+import { keysNamedByReaders, keysUsedByTemplates } from '../../../keys/selection/select.ts';
 import type { ProposeState } from '../../../workflows/proposals/proposal.ts';
 import { type ProposalContext, requireProposalServices } from '../../../workflows/proposals/services.ts';
 import { keysRead } from './addition.ts';
@@ -41,9 +42,16 @@ export async function planAdoption(
   // The key must exist in Vault. Threat: a template renders a missing key as an empty string, and the database sets
   // that as the password.
   if (!known.includes(key)) {
+    const readers = context.secretSync.readersOf(path);
+    const isRead = [
+      ...keysNamedByReaders(readers, path, known),
+      ...keysUsedByTemplates(readers, path),
+    ].includes(key);
+    const named = { target: secret.name, properties: [key] };
+    const enter = isRead ? suggest('secret set', named) : suggest('secret new', { ...named, kind: 'typed' });
     throw userRefused(secret.name, {
       problem: `${vault.mount}/${path} has no key named ${quoteIfWord(key)}${known.length === 0 ? '' : ` (available keys: ${known.join(', ')})`}`,
-      next: say`Enter the current password with ${suggest('secret set', { target: secret.name, properties: [key] })}.`,
+      next: say`Enter the current password with ${enter} first, and then run this command again.`,
       argument: 'property',
     });
   }

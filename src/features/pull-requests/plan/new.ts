@@ -12,7 +12,7 @@ import {
   type PlainObjectName,
   VaultPath,
 } from '../../../core/names/names.ts';
-import { type SecretValues, undeleteCommand } from '../../../core/ports/vault.ts';
+import { type SecretMetadata, type SecretValues, undeleteCommand } from '../../../core/ports/vault.ts';
 import { SecretValue } from '../../../core/secret-value.ts';
 import type { Operations } from '../../../engine/operation.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
@@ -54,7 +54,7 @@ import {
 import { findGuess, type Guess } from './doubts.ts';
 import { chooseNewPath } from './new-path.ts';
 import {
-  describeKeys,
+  describeProposedKeys,
   describeUnfit,
   findUnfitValue,
   isRepeatedRequest,
@@ -84,7 +84,7 @@ export async function planNewSecret(
   const { category, directory } = request;
   assertMayRequest(context, request, target);
   const { commit: base, snapshot } = await readBase(context, gitops, target);
-  const former = isStoredInVault(category) ? await pathsLastReadBy(context, target) : [];
+  const former = await formerPaths(context, request, target);
   const newPath = isStoredInVault(category)
     ? await chooseNewPath(context, gitops, {
         target,
@@ -104,7 +104,7 @@ export async function planNewSecret(
   await assertNamespaceExists(context, gitops, snapshot, { target, category, directory });
   await assertNameIsFree(context, snapshot, { kind: kindByCategory[category], target });
   const inVault = path && { target, path, sources: request.sources };
-  const kept = inVault === undefined ? [] : await checkPath(context, inVault, former);
+  const kept = await checkPath(context, inVault, former);
   // Check this before choosing a directory, which can fail too. If Flux already uses a Secret with this name, the
   // error should say that it exists.
   if (category === 'bootstrap')
@@ -136,6 +136,14 @@ export async function planNewSecret(
   if (newValues === undefined) return { state, guess };
   assertNothingLeaks(state, newValues, gitops.labels);
   return { state: { ...state, progress: withKeys(state.progress, newValues.publicKeys) } };
+}
+
+async function formerPaths(
+  context: PlanningContext,
+  { category }: NewSecretRequest,
+  target: PlainObjectName,
+): Promise<readonly VaultPath[]> {
+  return isStoredInVault(category) ? await pathsLastReadBy(context, target) : [];
 }
 
 function assertMayRequest(
@@ -182,19 +190,30 @@ const otherClusterAdvice =
 /** Throws if the path is taken. Returns the requested keys that it has kept from an earlier secret with this name. */
 async function checkPath(
   context: PlanningContext,
-  request: RequestedValues,
+  request: RequestedValues | undefined,
   former: readonly VaultPath[],
 ): Promise<readonly KeyName[]> {
+  if (request === undefined) return [];
   const { vault, call } = context;
-  const { path, sources } = request;
+  const { path } = request;
   const isOwn =
     (await isRepeatedRequest(context, request)) || (former.includes(path) && (await isUnused(context, path)));
   const metadata = isOwn ? await readMetadataIfAny(vault, path, call) : undefined;
-  const state = metadata?.versions.find(({ version }) => version === metadata.currentVersion)?.state;
-  if (metadata === undefined || (state !== 'live' && state !== 'deleted')) {
-    await assertPathIsFree(context, path, sharingAdvice(context, request));
-    return [];
-  }
+  const kept = metadata && (await keysToKeep(context, request, metadata));
+  if (kept !== undefined) return kept;
+  await assertPathIsFree(context, path, sharingAdvice(context, request));
+  return [];
+}
+
+/** Throws if a kept value can't be used as it is. Returns nothing if the values are gone for good. */
+async function keysToKeep(
+  context: PlanningContext,
+  { path, sources }: RequestedValues,
+  metadata: SecretMetadata,
+): Promise<readonly KeyName[] | undefined> {
+  const { vault, call } = context;
+  const state = metadata.versions.find(({ version }) => version === metadata.currentVersion)?.state;
+  if (state !== 'live' && state !== 'deleted') return undefined;
   const [where, keys] = [`${vault.mount}/${path}`, keyNamesOf(sources)];
   // Vault doesn't list the keys of a deleted version.
   const existing = state === 'live' ? await existingKeyNames(vault, path, call) : keys;
@@ -353,7 +372,7 @@ function stateForNewSecret(
 ): ProposeState {
   const { request, target, path, kept, base, plan, login } = planned;
   const { category, reason, dnsNames } = request;
-  const [keys, sources] = [describeKeys(request.sources, kept), withoutKept(request.sources, kept)];
+  const [keys, sources] = [describeProposedKeys(request.sources, kept), withoutKept(request.sources, kept)];
   const facts: Facts = { change: 'new', target, category, plan, keys, path, reason };
   const state = stateForChange(context, category === 'certificate' ? { ...facts, dnsNames } : facts, base, {
     database: login && formatObjectName(login.database),

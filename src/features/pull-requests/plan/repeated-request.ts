@@ -2,18 +2,16 @@
 
 import { findUnreadKeys } from '../../../changes/holders/unread-keys.ts';
 import { isKnownError } from '../../../core/errors.ts';
-import { daysUntil } from '../../../core/expiry-date.ts';
 import { formatFullName, formatPlainName } from '../../../core/names/locate.ts';
 import type { KeyName, PlainObjectName, VaultPath } from '../../../core/names/names.ts';
 import type { SecretMetadata } from '../../../core/ports/vault.ts';
 import { nameKeys, plural } from '../../../core/text.ts';
 import { LeakedObjects } from '../../../keys/leaks/leaked-objects.ts';
 import { leakedPathsOf } from '../../../keys/leaks/leaked-paths.ts';
-import { isMarkedAsLeaked } from '../../../keys/metadata/leaked-versions.ts';
 import { wasReverted } from '../../../keys/metadata/reverted.ts';
-import { findRestoredOutside } from '../../../keys/metadata/values/hazards.ts';
 import { existingKeyNames } from '../../../keys/selection/existing.ts';
 import { keyStateOf, setupOf } from '../../../keys/state/read.ts';
+import { whyUnfit } from '../../../keys/state/unfit.ts';
 import {
   describeValueSources,
   keyNamesOf,
@@ -108,17 +106,11 @@ export async function findUnfitValue(
   { path, metadata }: { readonly path: VaultPath; readonly metadata: SecretMetadata },
   keys: readonly KeyName[],
 ): Promise<UnfitValue | undefined> {
-  const { currentVersion } = metadata;
-  const isLeakErased =
-    keys.length > 0 && !isMarkedAsLeaked(metadata, 1) && (await hasLeakRecord(context, path));
-  const restored = findRestoredOutside(metadata, currentVersion);
+  if (keys.length === 0) return undefined;
+  const given = { now: context.clock.now(), isOnRecord: await hasLeakRecord(context, path) };
   return keys.flatMap((key): readonly UnfitValue[] => {
-    const { hasLeakedIn, inUse } = keyStateOf(setupOf(context, path), metadata, key);
-    if (isLeakErased || hasLeakedIn(currentVersion) || restored.includes(key))
-      return [{ key, cause: 'leaked' }];
-    if (inUse?.revoked !== undefined) return [{ key, cause: 'revoked' }];
-    const isExpired = inUse?.expires !== undefined && daysUntil(inUse.expires, context.clock.now()) <= 0;
-    return isExpired ? [{ key, cause: 'expired' }] : [];
+    const cause = whyUnfit(keyStateOf(setupOf(context, path), metadata, key), metadata, { ...given, key });
+    return cause === undefined ? [] : [{ key, cause }];
   })[0];
 }
 
@@ -145,7 +137,7 @@ export function withoutKept(
 }
 
 /** Describes each key's value for the pull request. */
-export function describeKeys(
+export function describeProposedKeys(
   sources: readonly ValueSource[],
   kept: readonly KeyName[],
 ): readonly ProposedKey[] {

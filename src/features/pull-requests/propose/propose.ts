@@ -25,7 +25,7 @@ import {
   requireProposalServices,
   servicesInView,
 } from '../../../workflows/proposals/services.ts';
-import { firstApproval } from '../approval.ts';
+import { approvalsNeeded, firstApproval } from '../approval.ts';
 import { findApprovers, findReviewers } from '../approvers.ts';
 import { assertNotProposed } from '../plan/repository.ts';
 import { assertNotReserved } from '../plan/reserved-paths.ts';
@@ -53,7 +53,8 @@ export async function startProposal(
   const { actor } = request;
   const planned = await withSignatureWarning(request, await withSharingClusters(request, plan));
   const approvers = findApprovers(requireProposalServices(request.gitops), actor);
-  const state = { ...planned, progress: { ...planned.progress, approvers } };
+  const count = approvalsNeeded(actor) === 2 && ({ needsTwo: true } as const);
+  const state = { ...planned, progress: { ...planned.progress, approvers, ...count } };
   const { target, change, where } = state.progress;
   const keys = [
     `git/${state.object.path}`,
@@ -209,7 +210,7 @@ async function openPullRequest(context: StepContext<ProposeState>, gitops: Propo
     progress: {
       ...context.state.progress,
       proposal: { number, url },
-      approval: firstApproval(gitops),
+      approval: firstApproval(gitops, context.actor),
     },
   });
 }
@@ -225,7 +226,7 @@ async function handOver(
   const { progress, object, path, branch, commit, files, sources, edit } = context.state;
   const now = context.clock.now();
   const expiresAt = new Date(now + expiryDays * dayMs).toISOString();
-  const { id, actor, requestId, replyTo, answers } = context;
+  const { id, actor, requestId, replyTo, answers, requestNotes = [] } = context;
   const messageRef = await context.messageRef();
   const record = {
     id,
@@ -246,6 +247,7 @@ async function handOver(
     sources: path === undefined ? [] : sources,
     edit,
     ...(answers.length > 0 && { answers }),
+    ...(requestNotes.length > 0 && { requestNotes: [...requestNotes] }),
   };
   const call = context.within(leaseTimeoutMs);
   await retryWhileUnavailable(context.clock, call, () => proposals.keep(record, call));

@@ -3,6 +3,7 @@
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Text } from '../../../core/cards/card.ts';
 import { listKeys } from '../../../core/text.ts';
+import { approvalComment } from '../../../workflows/proposals/approval-wording.ts';
 import type { RevisionSummary } from '../../../workflows/proposals/proposal.ts';
 import type { UnapprovedEdit } from '../revisions/approval.ts';
 
@@ -35,7 +36,7 @@ export function editAdvice(edit: UnapprovedEdit, isMerged: boolean): Exclude<Tex
       : 'Someone whose grants cover the edit';
   return [
     `${who} must approve it`,
-    ...(isMerged ? [' by commenting ', { code: `/approve ${edit.commit}` }] : []),
+    ...(isMerged ? [' by commenting ', { code: approvalComment(edit.commit) }] : []),
     '.',
     ...confirmActions(edit).flatMap(({ command }) => [' The requester can also confirm it: ', command]),
   ];

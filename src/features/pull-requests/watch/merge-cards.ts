@@ -5,15 +5,16 @@ import { type Action, type Card, formatMarkup, sentence, type Text } from '../..
 import { adviceLine } from '../../../core/cards/error-card.ts';
 import { commandExample } from '../../../core/cards/message.ts';
 import type { ShellCommand } from '../../../core/cards/shell-command.ts';
-import type { KeyName } from '../../../core/names/names.ts';
+import type { CommitId, KeyName } from '../../../core/names/names.ts';
 import type { ApplyDelay } from '../../../core/ports/deployer.ts';
 import { listKeys, nameKeys, plural } from '../../../core/text.ts';
+import { lateApprovalLine } from '../../../workflows/proposals/approval-wording.ts';
 import {
   type ProposalProgress,
   progressStep,
   type RevisionSummary,
 } from '../../../workflows/proposals/proposal.ts';
-import { describeProposed, namePeople, proposalCard, pullRequestLinks } from '../cards.ts';
+import { describeProposed, describeStep, proposalCard, pullRequestLinks } from '../cards.ts';
 import type { UnapprovedEdit } from '../revisions/approval.ts';
 import type { Revision } from '../revisions/revision.ts';
 import { confirmActions, describeUnapprovedEdit, destinationLines, editAdvice } from './edit-wording.ts';
@@ -28,6 +29,8 @@ export interface MergeProblem {
   /** How people can fix the problem. */
   readonly next: Text;
   readonly actions?: readonly Action[];
+  /** The commit that anyone's approval would release. */
+  readonly unapproved?: CommitId;
   /** Whether the problem can't be fixed. */
   readonly isFinal?: boolean;
 }
@@ -36,15 +39,8 @@ export interface MergeProblem {
  * Describes a merge that lacks approval, and asks for an `/approve` comment, which is the only way to approve after a
  * merge. `head` is the commit that was merged.
  */
-export function unapprovedMerge({ approvers }: ProposalProgress, head: string): MergeProblem {
-  return {
-    what: 'not approved',
-    next: [
-      ...namePeople(approvers),
-      ' can still approve it by commenting on the pull request: ',
-      { code: `/approve ${head}` },
-    ],
-  };
+export function unapprovedMerge(progress: ProposalProgress, head: CommitId): MergeProblem {
+  return { what: 'not approved', next: lateApprovalLine(progress, head), unapproved: head };
 }
 
 export function unapprovedEditMerge(
@@ -102,6 +98,21 @@ export function heldMergeNotice(progress: ProposalProgress, { what, next }: Merg
     state: 'warning',
     title: `${describeProposed(progress)}: merged, but ${what}`,
     lines: [next, 'After that, Chatelaine will continue automatically.'],
+    links: pullRequestLinks(progress),
+  };
+}
+
+/** Replaces `heldMergeNotice` once nobody has to act on it. */
+export function endedHoldNotice(progress: ProposalProgress, outcome: 'released' | 'abandoned'): Card {
+  return {
+    state: 'info',
+    title: `${describeProposed(progress)}: ${outcome === 'released' ? 'no longer on hold' : 'the request has ended'}`,
+    lines: [
+      ...(outcome === 'released' && progress.approval?.state === 'done'
+        ? [describeStep(progress.approval)]
+        : []),
+      'The result is in the request’s own message.',
+    ],
     links: pullRequestLinks(progress),
   };
 }
@@ -218,6 +229,12 @@ export function setValuesAction({ target }: ProposalProgress, missing: readonly 
     command: botCommand('secret set', { target, properties: missing }),
     style: 'primary',
   };
+}
+
+/** For a request from a terminal, which has no message that anyone follows. It names no Vault path. */
+export function valuesNeededComment(progress: ProposalProgress, missing: readonly KeyName[]): string {
+  const { command } = setValuesAction(progress, missing).command;
+  return `This change is waiting for ${plural(missing.length, 'a value', 'values')}. Run \`${command}\` in Slack, or the same with \`chatelaine\` in a terminal. Never post a value here.`;
 }
 
 /** Notifies the requester in the thread. It is never updated, so the status and the button are on the main message. */

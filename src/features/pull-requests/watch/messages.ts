@@ -1,14 +1,19 @@
 /** Keeps the Slack message of each stored proposal up to date. */
 
 import type { Call } from '../../../core/async/call.ts';
+import { fallBackTo } from '../../../core/async/interruption.ts';
 import { type Card, replyFor } from '../../../core/cards/card.ts';
 import { ChatelaineError, fallBackOn, isKnownError } from '../../../core/errors.ts';
+import type { MessageRef } from '../../../core/ports/surface.ts';
 import { cardInView } from '../../../engine/views.ts';
 import type { ProposalRecord, StoredProposal } from '../../../workflows/proposals/proposal.ts';
 import { idAfterMerge, type ProposalWatchOptions } from './options.ts';
 import { waitingCard } from './waiting-cards.ts';
 
-type MessageOptions = Pick<ProposalWatchOptions, 'surface' | 'gitops' | 'operations' | 'role' | 'fleet'>;
+type MessageOptions = Pick<
+  ProposalWatchOptions,
+  'surface' | 'gitops' | 'operations' | 'role' | 'fleet' | 'alertsChannel'
+>;
 
 export class ProposalMessages {
   readonly #options: MessageOptions;
@@ -51,11 +56,28 @@ export class ProposalMessages {
       .catch(ignoreRefusal);
   }
 
-  /** Posts a new message to ask people for something. It is posted once per `event`. */
-  async post(record: ProposalRecord, card: Card, event: string, call: Call): Promise<void> {
-    const { id, replyTo, actor, requestId, view } = record;
-    const fullCard = cardInView(this.#options.fleet, view, { ...card, askedBy: actor, requestId });
-    await this.#options.surface.show(replyTo, fullCard, call, `${id} ${event}`).catch(ignoreRefusal);
+  /**
+   * Posts a new message to ask people for something, in the alerts channel if the request came from a terminal. It is
+   * posted once per `event`.
+   */
+  async post(record: ProposalRecord, card: Card, event: string, call: Call): Promise<MessageRef | undefined> {
+    const { surface, alertsChannel: channel } = this.#options;
+    const { id, replyTo, actor } = record;
+    const place =
+      actor.surface === 'terminal' && channel !== undefined ? { surface: 'slack', channel } : replyTo;
+    return surface.show(place, this.#fullCard(record, card), call, `${id} ${event}`).catch(ignoreRefusal);
+  }
+
+  /** An outage of Slack mustn't keep an approved merge on hold, so a failed edit is only left in the surface's queue. */
+  async updateHoldMessage(record: ProposalRecord, card: Card, call: Call): Promise<void> {
+    if (record.holdMessage === undefined) return;
+    await this.#options.surface
+      .update(record.holdMessage, this.#fullCard(record, card), { final: false, reopen: true }, call)
+      .catch(fallBackTo(undefined, call));
+  }
+
+  #fullCard({ actor, requestId, view }: ProposalRecord, card: Card): Card {
+    return cardInView(this.#options.fleet, view, { askedBy: actor, requestId, ...card });
   }
 
   /**
@@ -95,13 +117,14 @@ export class ProposalMessages {
   }
 
   async #update(
-    { id, actor, requestId, messageRef, view }: ProposalRecord,
+    record: ProposalRecord,
     card: Card,
     { isFinal }: { readonly isFinal: boolean },
     call: Call,
   ): Promise<void> {
-    const { surface, role, fleet } = this.#options;
-    const fullCard = cardInView(fleet, view, { askedBy: actor, requestId, ...card });
+    const { surface, role } = this.#options;
+    const { id, messageRef } = record;
+    const fullCard = this.#fullCard(record, card);
     const cardText = JSON.stringify(fullCard);
     if (messageRef === undefined || this.#lastShown.get(id) === cardText) return;
     this.#lastShown.set(id, cardText);

@@ -32,6 +32,8 @@ export interface ProposalWatchOptions {
   readonly records: RecordStore;
   readonly storedView: ViewName | undefined;
   readonly surface: ThreadedSurface;
+  /** Where people are asked to act on a request that came from a terminal. */
+  readonly alertsChannel?: string | undefined;
   readonly vault: Pick<Vault, 'keys'>;
   readonly cluster: Pick<Cluster, 'health'>;
   readonly secretSync: Pick<SecretSync, 'externalSecret' | 'definingObjects'>;

@@ -92,7 +92,7 @@ async function finishRebase(context: PhaseContext): Promise<StoredProposal | und
     progress: {
       ...progress,
       proposal: { number, url },
-      approval: firstApproval(gitops),
+      approval: firstApproval(gitops, record.actor),
       notes: [...progress.notes.slice(-9), describeReplaced(old.number, gitops)],
     },
   };

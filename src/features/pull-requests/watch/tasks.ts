@@ -51,6 +51,7 @@ export function pullRequestWatchers(context: TaskContext): readonly BackgroundTa
       inView,
       gitHost,
       surface,
+      alertsChannel: configuration.alerts?.channel,
       createDataCheck: createDataChecks({ records, clock }),
       conflictMs,
       pollMs: git.pollSeconds * 1000,

@@ -70,8 +70,15 @@ const conflict: NextStep = {
   ],
 };
 
-function nextStep(progress: ProposalProgress, { approvalProblem, unapprovedEdit }: OpenStatus): NextStep {
+const unfollowed: NextStep = {
+  step: 'Chatelaine can’t follow the edit',
+  lines: ['Correct the edit, or close the pull request.'],
+};
+
+function nextStep(progress: ProposalProgress, status: OpenStatus): NextStep {
+  const { approvalProblem, unapprovedEdit, revised } = status;
   const { approval, change } = progress;
+  if (revised?.problem !== undefined) return unfollowed;
   if (approval?.state === 'done') {
     const line =
       change === 'remove'
@@ -137,7 +144,7 @@ export function closedCard(progress: ProposalProgress, expired: string | undefin
   const name = `pull request #${progress.proposal?.number ?? 0}`;
   const why: Text =
     expired === undefined
-      ? `${capitalise(name)} was closed without being merged.`
+      ? `${capitalise(name)} was closed without being merged. Run the command again if you still need this change.`
       : [
           `Nobody merged ${name} by `,
           { time: expired },

@@ -89,17 +89,15 @@ export function parseFieldKey(id: string): string | undefined {
 function readValue(field: FormField, state: z.infer<typeof ElementState>): RawValue | undefined {
   const text = (state.selected_option?.value ?? state.value ?? '').trim();
   if (field.isList) {
-    const list = state.selected_options?.map(({ value }) => value) ?? splitLines(text);
+    const list = state.selected_options?.map(({ value }) => value) ?? splitWords(text);
     return list.length === 0 ? undefined : list;
   }
   return text === '' ? undefined : parseValue(field, text);
 }
 
-function splitLines(text: string): readonly string[] {
-  return text
-    .split(/[\n,]/)
-    .map((line) => line.trim())
-    .filter((line) => line !== '');
+/** No entry of a list contains a space, so spaces separate them, as they do in a command. */
+function splitWords(text: string): readonly string[] {
+  return text.split(/[\s,]+/).filter((word) => word !== '');
 }
 
 function parseValue({ kind }: FormField, text: string): RawValue | undefined {

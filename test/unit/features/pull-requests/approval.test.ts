@@ -98,7 +98,7 @@ describe('approval by a second person', () => {
       context: approvalContext,
       state: 'pending',
       description,
-      isUnreviewed: reviews.length === 0 && more !== terminal ? true : undefined,
+      isUnreviewed: reviews.length === 0 ? true : undefined,
     });
   });
 

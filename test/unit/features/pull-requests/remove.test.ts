@@ -217,10 +217,12 @@ test('nobody is told to destroy a path while Vault may have lost data', async ()
   merge(harness);
   await harness.follow(() => lastOf(harness).state === 'success');
   harness.cluster.external.delete('media/plex');
-  const advice = async () => shownText(await harness.ask('secret new media/plex token --dry-run'));
+  const advice = async () =>
+    shownText(await harness.ask('secret new media/other token --path media/plex --dry-run'));
   expect(await advice()).toContain('kv metadata delete');
   await openLoss(harness);
-  expect(await advice()).toContain('Restore it, or choose another name.');
+  expect(await advice()).toContain('Choose another name.');
+  expect(await advice()).not.toContain('kv metadata delete');
 
   const [show, stop] = [vi.fn(), new AbortController()];
   const asked = vi.spyOn(harness.operations, 'permitDeletion');

@@ -247,9 +247,6 @@ describe('a user-supplied value for a new secret', () => {
     await harness.follow(() => questions(harness).length === 1);
     await giveByPage(harness, bringNew);
     const custom = () => harness.vault.secrets.get('media/jellyseerr')!.custom;
-    // A real operator can't sync this version, because it lacks a key.
-    await expect.poll(() => custom()['chatelaine-proven']).toBe('v1');
-    delete custom()['chatelaine-proven'];
     await harness.follow(() => cardOf(harness).state === 'success');
     expect(custom()['chatelaine-proven']).toBe('v2');
   });

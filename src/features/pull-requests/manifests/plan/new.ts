@@ -23,7 +23,7 @@ import {
   type WrittenObject,
 } from '../../../../repository/manifests.ts';
 import { checkPlace, objectsIn, type Survey, surveyAround } from '../../../../repository/survey.ts';
-import { isRecord, type PlainMap, parsesTo } from '../../../../repository/yaml.ts';
+import { isRecord, type PlainMap, parsesTo, textOf } from '../../../../repository/yaml.ts';
 import { withAnnotations } from '../annotations.ts';
 import { buildCertificate, checkDnsNames } from '../build-certificate.ts';
 import {
@@ -126,7 +126,7 @@ function planFile(
   content: Content,
 ): Promise<ManifestChange> {
   const { manifest, neighbours, secret, request } = content;
-  const text = writeManifest(manifest, inferFormatting(neighbours));
+  const text = writeManifest(manifest, inferFormatting(neighbours, textOf(manifest['apiVersion'])));
   if (!parsesTo(text, [manifest]))
     throw new Error('the generated manifest doesn’t match the requested object');
   const listing = listFile(survey, path);

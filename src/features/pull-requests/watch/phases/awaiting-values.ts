@@ -2,7 +2,7 @@
 
 import { findWaitingRequests } from '../../../../changes/entry/waiting-requests.ts';
 import { timeoutSignal } from '../../../../core/async/timer.ts';
-import { describeUnknown, isTransient } from '../../../../core/errors.ts';
+import { describeUnknown, fallBackOn, isTransient } from '../../../../core/errors.ts';
 import type { CommitId, KeyName } from '../../../../core/names/names.ts';
 import { type ApplyDelay, overdueDelay, overdueMs } from '../../../../core/ports/deployer.ts';
 import { unrecordedWrites } from '../../../../keys/catalog/unrecorded-writes.ts';
@@ -13,12 +13,14 @@ import type { StoredProposal } from '../../../../workflows/proposals/proposal.ts
 import { applyCommit, describeManualApply } from '../../apply/deploy-commit.ts';
 import { findDeployTarget } from '../../apply/deploy-target.ts';
 import { missingValues } from '../../apply/write-values.ts';
+import { pullRequestLinks } from '../../cards.ts';
 import type { ProposalPhase } from '../../phase.ts';
 import {
   awaitingDeployerCard,
   awaitingValuesCard,
   awaitingVaultCard,
   valuesNeededCard,
+  valuesNeededComment,
 } from '../merge-cards.ts';
 import { freezeBlocking, isDueToExpire } from '../options.ts';
 import { notifyOnce, type PhaseContext } from './context.ts';
@@ -67,13 +69,21 @@ async function isUnconfirmed({ stored, records, ports, call }: PhaseContext): Pr
 }
 
 async function askForValues(
-  { stored, gitops, messages, call }: PhaseContext,
+  { stored, gitops, gitHost, messages, call }: PhaseContext,
   missing: readonly KeyName[],
 ): Promise<void> {
   const { record } = stored;
   await messages.show(record, awaitingValuesCard(record.progress, missing, record.expiresAt), call);
   if (record.valuesRequested === true) return;
-  await messages.reply(record, valuesNeededCard(record.progress, missing), 'needs values', call);
+  const { progress, actor } = record;
+  const card = valuesNeededCard(progress, missing);
+  if (actor.surface === 'terminal' && progress.proposal !== undefined) {
+    await messages.post(record, { ...card, links: pullRequestLinks(progress) }, 'needs values', call);
+    const comment = { mark: 'needs-values', text: valuesNeededComment(progress, missing) };
+    await gitHost
+      .comment(progress.proposal.number, comment, call)
+      .catch(fallBackOn(['forge-denied', 'forge-archived'], undefined));
+  } else await messages.reply(record, card, 'needs values', call);
   await gitops.proposals.change(stored, { ...record, valuesRequested: true }, call);
 }
 

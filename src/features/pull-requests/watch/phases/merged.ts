@@ -30,6 +30,7 @@ import {
 import { describeUnapprovedEdit } from '../edit-wording.ts';
 import {
   abandonedMergeCard,
+  endedHoldNotice,
   heldMergeCard,
   heldMergeNotice,
   type MergeProblem,
@@ -64,7 +65,14 @@ export async function awaitApprovedMerge(
   const problem =
     (await findBaseProblem(context, merge)) ?? (await findRevert(context, merge, revised)) ?? reviewProblem;
   if (problem !== undefined) {
-    const held = { ...record, progress, revised, expiresAt: merge.isHeld ? record.expiresAt : expiresAt };
+    const { unapproved } = problem;
+    const held = {
+      ...record,
+      progress,
+      revised,
+      unapproved,
+      expiresAt: merge.isHeld ? record.expiresAt : expiresAt,
+    };
     await holdMerge(context, merge, held, problem);
     return undefined;
   }
@@ -74,7 +82,13 @@ export async function awaitApprovedMerge(
     await recordUnapprovedMerge(context.records, unapproved, call);
   }
   if (record.edit === undefined) await discardRebase(context);
-  const { revised: _summary, ...final } = revision?.state === 'followed' ? revision.record : record;
+  await context.messages.updateHoldMessage(record, endedHoldNotice(progress, 'released'), call);
+  const {
+    revised: _summary,
+    unapproved: _head,
+    holdMessage: _message,
+    ...final
+  } = revision?.state === 'followed' ? revision.record : record;
   // Saving `merged` frees the secret's name for another proposal, and lets people enter the missing values.
   const accepted = { ...final, progress: { ...final.progress, approval, merged }, merged: commit, expiresAt };
   return gitops.proposals.change(stored, accepted, call);
@@ -130,7 +144,8 @@ async function readMergeApproval(
   { stored, gitHost, gitops, call }: PhaseContext,
   { pull }: Merge,
 ): Promise<MergeApproval> {
-  if (gitops.approval === 'anybody') return { step: firstApproval(gitops), blocksVault: false };
+  if (gitops.approval === 'anybody')
+    return { step: firstApproval(gitops, stored.record.actor), blocksVault: false };
   const { path, commit: pushed, actor, object } = stored.record;
   const file = RepoPath.parse(object.path);
   const source = { proposal: pull, pushed, file, requester: actor, people: gitops.people };
@@ -220,6 +235,7 @@ async function holdMerge(
   const { expiresAt } = held;
   const progress = revisedProgress(held);
   if ((isHeld && isDueToExpire(context, held)) || problem.isFinal === true) {
+    await messages.updateHoldMessage(held, endedHoldNotice(progress, 'abandoned'), call);
     await messages.showFinal(
       held,
       abandonedMergeCard(progress, problem, await destroyAdvice(context, held)),
@@ -228,9 +244,12 @@ async function holdMerge(
     return gitops.proposals.forget(stored, call);
   }
   await messages.show(held, heldMergeCard(progress, problem, expiresAt), call);
-  if (!isHeld) await messages.post(held, heldMergeNotice(progress, problem), 'is held', call);
-  if (JSON.stringify(held) !== JSON.stringify(stored.record))
-    await gitops.proposals.change(stored, held, call);
+  const holdMessage = isHeld
+    ? held.holdMessage
+    : await messages.post(held, heldMergeNotice(progress, problem), 'is held', call);
+  const updated = { ...held, holdMessage };
+  if (JSON.stringify(updated) !== JSON.stringify(stored.record))
+    await gitops.proposals.change(stored, updated, call);
 }
 
 /**

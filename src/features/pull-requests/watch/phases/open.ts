@@ -2,6 +2,7 @@
 
 import { RepoPath } from '../../../../core/names/git.ts';
 import type { Proposal } from '../../../../core/ports/git-host.ts';
+import { withRequestNotes } from '../../../../core/request-notes.ts';
 import { dayMs } from '../../../../core/time.ts';
 import type {
   ProposalRecord,
@@ -65,7 +66,7 @@ export async function followOpenPullRequest(
     conflicts,
     ...problems,
   });
-  await messages.show(updated, card, call);
+  await messages.show(updated, withRequestNotes(card, record.requestNotes), call);
   const event = eventOf(pull, record.progress.approval, approval);
   if (event !== undefined) await messages.reply(record, card, event, call);
   if (JSON.stringify(updated) !== JSON.stringify(record))
@@ -91,7 +92,7 @@ async function updateApproval(
   pull: Proposal,
 ): Promise<OpenApproval> {
   const { gitHost, gitops, call } = context;
-  if (gitops.approval === 'anybody') return { approval: firstApproval(gitops) };
+  if (gitops.approval === 'anybody') return { approval: firstApproval(gitops, record.actor) };
   const file = RepoPath.parse(record.object.path);
   const source = { proposal: pull, file, requester: record.actor, people: gitops.people };
   const reviewed = await readApproval(gitHost, source, call);

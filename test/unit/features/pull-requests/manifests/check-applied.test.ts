@@ -379,7 +379,7 @@ describe('an existing file under Argo CD', () => {
   test('isn’t removed if the Application would be empty', async () => {
     const files = { 'apps/jellyfin/es.yaml': externalSecret('jellyfin') };
     await expect(remove(files, [app({ path: 'apps/jellyfin' }, { applied })])).rejects.toMatchObject({
-      problem: expect.stringContaining('An empty directory isn’t deployed'),
+      problem: expect.stringContaining('is the last resource in its directory'),
     });
   });
 

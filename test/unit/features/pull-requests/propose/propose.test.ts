@@ -142,11 +142,13 @@ describe('a new secret', () => {
     await harness.gitHost.closeProposal(1);
     await harness.follow(() => plainText(lastOf(harness).title).includes('was not added'));
     expect(wordsOf(lastOf(harness))).toBe(
-      'media/jellyseerr was not added\nPull request #1 was closed without being merged.',
+      'media/jellyseerr was not added\nPull request #1 was closed without being merged. Run the command again if you still need this change.',
     );
     await expect
       .poll(() => [...harness.replies.values()].map(wordsOf))
-      .toEqual(['media/jellyseerr was not added\n@robin: Pull request #1 was closed without being merged.']);
+      .toEqual([
+        'media/jellyseerr was not added\n@robin: Pull request #1 was closed without being merged. Run the command again if you still need this change.',
+      ]);
     expect(stepsOf(lastOf(harness))).toEqual([
       'done pull request #1 opened',
       'skipped not approved by a second person',

@@ -91,6 +91,29 @@ describe('with an Argo CD Application for each app', () => {
     });
   });
 
+  describe('the removal of its only secret', () => {
+    const name = { kind: 'ExternalSecret', target: request.target };
+    async function removal(applied: readonly string[] = []) {
+      const own = { name: 'jellyfin', project: 'tv', source: { path: 'apps/jellyfin' } };
+      const snapshot = await snapshotFor({
+        files: apply({}, await plan({})),
+        root: { applied: ['shelf', 'album', 'jellyfin'].map((each) => `Application ${each}`) },
+        others: [{ ...own, applied: ['ExternalSecret jellyfin', ...applied] }],
+      });
+      return planner.remove(snapshot, name);
+    }
+
+    test('removes the Application, and warns if that has no finalizer', async () => {
+      const { files, notes } = await removal();
+      expect(files).toEqual(['apps/jellyfin/secret.yaml', declared].map((path) => ({ path, remove: true })));
+      expect(JSON.stringify(notes)).toContain('leaves the ExternalSecret in the cluster');
+    });
+
+    test('is refused if the Application has applied anything else', async () => {
+      await expect(removal(['Deployment jellyfin'])).rejects.toThrow('has also applied other resources');
+    });
+  });
+
   test('a new app becomes a chart if the others are', async () => {
     const snapshot = await snapshotFor({ files: { 'apps/shelf/Chart.yaml': chart('shelf') } });
     const { files } = await at('apps/{app}/templates/secret.yaml').newExternalSecret(snapshot, request);
@@ -216,6 +239,42 @@ describe('with a Flux Kustomization for each app', () => {
       planner.newExternalSecret(await fluxSnapshot(files, 'cluster'), request),
     ).rejects.toMatchObject({
       next: expect.stringContaining('add a Flux Kustomization first that deploys apps/media/jellyfin/app'),
+    });
+  });
+
+  describe('the removal of its only secret', () => {
+    const name = { kind: 'ExternalSecret', target: request.target };
+    const added = async () => apply(filesWith(), await plan(filesWith()));
+    const remove = async (files: Files) => planner.remove(await fluxSnapshot(files, 'apps'), name);
+
+    test('restores the repository', async () => {
+      const files = await added();
+      expect(apply(files, await remove(files))).toEqual(filesWith());
+    });
+
+    test.each<[string, Files, string]>([
+      [
+        'its Kustomization was edited',
+        { [declared]: stringify(unit('jellyfin', { force: true })) },
+        'differ',
+      ],
+      ['someone left a comment', { [declared]: `# Keep this\n${stringify(unit('jellyfin'))}` }, 'differ'],
+      ['its directory has another file', { 'apps/media/jellyfin/app/notes.md': 'Soon' }, 'differ'],
+      [
+        'another app depends on it',
+        { 'apps/media/album/ks.yaml': stringify(unit('album', { dependsOn: [{ name: 'app-jellyfin' }] })) },
+        'is a dependency of flux-system/app-album',
+      ],
+    ])('says what to edit if %s', async (_, edits, why) => {
+      await expect(remove({ ...(await added()), ...edits })).rejects.toMatchObject({
+        problem: expect.stringContaining(why),
+        next: expect.stringContaining('delete apps/media/jellyfin/app and the Flux Kustomization'),
+      });
+    });
+
+    test('is refused if another kustomization lists its Kustomization', async () => {
+      const other = { 'staging/kustomization.yaml': kustomization([`../${declared}`]) };
+      await expect(remove({ ...(await added()), ...other })).rejects.toThrow('would still refer to');
     });
   });
 

@@ -1,0 +1,78 @@
+import { describe, expect, test } from 'vitest';
+import { pathsLastReadBy, rememberReader } from '../../../../../src/features/unread-paths/exports.ts';
+import { externalSecret } from '../../../../support/fake-cluster.ts';
+import { openGitHarness } from '../../../../support/git-harness.ts';
+import { shownText } from '../../../../support/harness.ts';
+import { recordsIn } from '../../../../support/records.ts';
+
+const unfit = [
+  ['has leaked', 'leaked:2026-01-01T00:00:00Z'],
+  ['was revoked', 'revoked:2026-01-01'],
+  ['has expired', 'expires:2020-01-01'],
+];
+
+function keep(harness, path: string, facts?: string): void {
+  harness.vault.put(path, { 'api-key': 'old', kept: 'old' });
+  const { custom, versions } = harness.vault.secrets.get(path);
+  if (facts) custom['chatelaine-values'] = `kept=1-${versions.length}|${facts}`;
+}
+
+describe('a key that its ExternalSecret no longer reads', () => {
+  test.each(unfit)('isn’t read again if it %s', async (cause, facts) => {
+    const harness = openGitHarness();
+    keep(harness, 'media/jellyfin', facts);
+    const text = shownText(await harness.ask('secret new media/jellyfin kept --confirm'));
+    expect(text).toContain(`has kept ${cause}`);
+    expect(text).toContain('/secret set media/jellyfin kept');
+    expect(harness.gitHost.did).toEqual([]);
+  });
+
+  test('is only offered without --confirm', async () => {
+    const harness = openGitHarness();
+    keep(harness, 'media/jellyfin');
+    expect((await harness.ask('secret new media/jellyfin kept')).title).toContain('Use the kept value');
+    expect(harness.gitHost.did).toEqual([]);
+  });
+});
+
+describe('a path that has lost its ExternalSecret', () => {
+  const path = 'media/jellyseerr';
+  const line = `secret new ${path} kept --confirm`;
+
+  async function lastReadBy(namespace: string, name: string, facts?: string) {
+    const harness = openGitHarness();
+    keep(harness, path, facts);
+    const source = {
+      ...harness.view,
+      records: recordsIn(harness.leases),
+      call: { signal: new AbortController().signal },
+    };
+    await rememberReader(source, path, { namespace, name, targetSecret: name });
+    expect(await pathsLastReadBy(source, { namespace, name })).toEqual([path]);
+    return harness;
+  }
+
+  test('is read again by the same name', async () => {
+    const harness = await lastReadBy('media', 'jellyseerr');
+    expect(shownText(await harness.ask(line))).toContain('keeps the value that Vault already has');
+  });
+
+  test.each([
+    ['media', 'other'],
+    ['home', 'jellyseerr'],
+  ])('is taken if its last reader was %s/%s', async (namespace, name) => {
+    const harness = await lastReadBy(namespace, name);
+    expect(shownText(await harness.ask(line))).toContain('already exists in Vault');
+  });
+
+  test('is taken if something reads it', async () => {
+    const harness = await lastReadBy('media', 'jellyseerr');
+    harness.cluster.add(externalSecret('home/other', [`${path}#kept`]));
+    expect(shownText(await harness.ask(line))).toContain('already exists in Vault');
+  });
+
+  test.each(unfit)('isn’t read again if its value %s', async (cause, facts) => {
+    const harness = await lastReadBy('media', 'jellyseerr', facts);
+    expect(shownText(await harness.ask(line))).toContain(`has kept ${cause}`);
+  });
+});

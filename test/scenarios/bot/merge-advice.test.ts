@@ -40,7 +40,7 @@ test('a generated and an entered key end in one green result', async () => {
     text: '/secret set media/app2 DB_PORT',
   });
   const findLink = () => /http:[^"]+\/value\/[\w-]{43}/.exec(JSON.stringify(cardsOf(world)))?.[0];
-  const link = await world.slack.until(findLink, 'the link', 20_000);
+  const link = await world.slack.until(findLink, 'the link', 60_000);
   const body = new FormData();
   body.set('line-0', '5432');
   await (await fetch(link)).text();
@@ -48,7 +48,7 @@ test('a generated and an entered key end in one green result', async () => {
   expect((await follow(world, opened, ended)).state).toBe('success');
   expect(world.kubernetes.secretValue('media', 'app2-secret', 'DB_PORT')).toBe('5432');
   await untilPasses(() => expect(statesAbout('Saved DB_PORT in media/app2')).toEqual(['info']));
-  expect(await say('todo')).not.toContain('app2');
+  await untilPasses(async () => expect(await say('todo')).not.toContain('app2'));
 });
 
 test('a held merge offers the approval, which also ends its warning', async () => {

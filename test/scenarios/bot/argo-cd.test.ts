@@ -135,7 +135,7 @@ describe('while a merged change waits for a manual sync', () => {
     expect(await message(/^🟠.*reverted-key.*then reverted/)).not.toMatch(/Argo CD applied|is in Git/);
     await proposeAndMerge(line);
     await syncHead();
-    expect(await message(/^✅ reverted-key in home\/paperless has been added/)).toContain('No new values');
+    expect(await message(/^✅ reverted-key in home\/paperless has been added/)).toContain('keeps the value');
     expect(world.vault.read('home/paperless')?.version).toBe(written?.version);
     expect(world.kubernetes.secretValue('home', 'paperless-secret', 'reverted-key')).toBe(
       written?.data['reverted-key'],
@@ -174,7 +174,7 @@ describe('while a merged change waits for a manual sync', () => {
     await message(/^🟠.*replaced-key.*then reverted/);
     const data = { ...world.vault.read('home/paperless')?.data, 'replaced-key': 'from somebody else' };
     world.vault.write('home/paperless', data);
-    expect((await ask(world, line, { about: 'Nothing was changed' })).text).toContain('already');
+    expect((await ask(world, line, { about: 'kept value' })).text).toContain('Nothing has changed yet');
   });
 
   test('a force push that keeps the change is followed', async () => {

@@ -58,7 +58,8 @@ test('a reverted request can be made again', async () => {
   const world = await openMarkedWorld({ deployer: 'argocd' });
   const request = 'secret new home/paperless webhook-token';
   await world.restore(marks.reverted.stored, 'chatelaine-reverted');
-  expect((await world.run(request)).outcome).toBe('failed');
+  // Without the mark, the bot first asks whether to use the kept value.
+  expect((await world.run(request)).outcome).toBe('not-started');
   await world.restore(marks.reverted.stored);
   expect((await world.run(request)).outcome).toBe('waiting');
 });

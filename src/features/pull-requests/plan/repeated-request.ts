@@ -151,6 +151,6 @@ export function keptNotes(kept: readonly KeyName[]): readonly string[] {
   if (kept.length === 0) return [];
   const values = plural(kept.length, 'value', 'values');
   return [
-    `${nameKeys(kept)} ${plural(kept.length, 'keeps', 'keep')} the ${values} that Vault already has. To get ${plural(kept.length, 'a new one', 'new ones')}, rotate the secret after the merge.`,
+    `${nameKeys(kept)} ${plural(kept.length, 'keeps', 'keep')} the ${values} that Vault already has. To get ${plural(kept.length, 'a new one', 'new ones')}, rotate the secret.`,
   ];
 }

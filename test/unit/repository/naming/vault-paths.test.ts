@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { learnVaultPaths } from '../../../../src/repository/naming/vault-paths.ts';
+import { describePattern, learnVaultPaths } from '../../../../src/repository/naming/vault-paths.ts';
 
 const named = (id: string) => ({ namespace: id.split('/')[0], name: id.split('/')[1] });
 
@@ -49,4 +49,9 @@ test.each([
   [undefined, ['a/dns infra/dns', 'a/tls infra/tls', 'b/wiki apps/wiki', 'b/album apps/album']],
 ])('the fixed template is %s for %j', (template, lines) => {
   expect(learnFrom(lines).template).toBe(template);
+});
+
+test('a pattern is shown with the placeholders that the manual explains', () => {
+  expect(describePattern('apps/{stem}')).toBe('apps/{name}, without a suffix such as -secret');
+  expect(describePattern('{namespace}/{name}')).toBe('{namespace}/{name}');
 });

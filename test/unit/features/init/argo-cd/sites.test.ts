@@ -110,6 +110,22 @@ describe('an app of apps', () => {
     expect(changed).toEqual(['argocd/apps/chatelaine.yaml']);
   });
 
+  test('gets the Application among the apps, even if there is more infrastructure', async () => {
+    const folders = { infra: ['cilium', 'longhorn', 'traefik'], workloads: ['radarr', 'sonarr'] };
+    const all = Object.entries(folders).flatMap(([folder, names]) =>
+      names.map((name) => ({ name, file: `argocd/${folder}/${name}.yaml`, made: app(name, `k8s/${name}`) })),
+    );
+    const root = parent(
+      'argocd',
+      all.map(({ name }) => name),
+      { source: { directory: { recurse: true } } },
+    );
+    const { changed } = await plan([root, ...all.map(({ made }) => made)], {
+      files: Object.fromEntries(all.map(({ file, made }) => [file, stringify(made)])),
+    });
+    expect(changed).toEqual(['argocd/workloads/chatelaine.yaml']);
+  });
+
   test('that is a chart gets a template', async () => {
     const chart = {
       'root/Chart.yaml': chartFile,

@@ -324,6 +324,7 @@ describe('an edit grants nothing', () => {
     review.manifest.spec.data = [entry(path, 'api-key')];
     review.push();
     await review.harness.follow(() => review.text().includes('no values will be written'));
+    expect(review.text()).not.toMatch(/waiting for approval|ready to merge/);
     await review.merge();
     expect(review.text()).toContain(why);
     expect(review.written()).toEqual({});

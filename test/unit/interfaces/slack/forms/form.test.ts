@@ -335,6 +335,14 @@ describe('a form', () => {
     });
   });
 
+  test('splits a typed list at spaces, commas and line breaks', () => {
+    const id = 'field:properties';
+    const values = { [id]: { [id]: { type: 'plain_text_input', value: 'one two, three\nfour' } } };
+    expect(readForm(rotate, { blocks: [], state: { values } })).toEqual({
+      properties: ['one', 'two', 'three', 'four'],
+    });
+  });
+
   test('has no options for a field that was replaced meanwhile', async () => {
     const { slack } = await openForm('/secret rotate');
     const field = { viewId: slack.modal(robin.user)?.id, actionId: 'field:properties', blockId: 'replaced' };

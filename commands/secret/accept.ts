@@ -46,7 +46,7 @@ export const accept = defineCommand({
       ({ record }) => record.progress.proposal?.number === pullRequest && record.merged === undefined,
     );
     if (stored === undefined)
-      throw refusal('bad-argument', `${name} isn’t waiting for approval`, 'Check its message in Slack.');
+      throw refusal('bad-argument', `${name} isn’t waiting for approval`, 'Check its state on the Git host.');
     const { record } = stored;
     if (!canConfirmEdit(record) || record.actor.id !== actor.id)
       throw refusal(

@@ -160,7 +160,7 @@ function unknownPersonError({ id, surface }: Actor): ChatelaineError {
         'your Vault username is not in the configuration',
         `Ask an admin to add your Slack ID (\`${id}\`) and your Vault username to \`vault.people\`.`,
       )
-    : refusal('Chatelaine can’t verify your identity in a terminal', 'Run the command in Slack.');
+    : refusal('Chatelaine can’t verify your identity in a terminal', 'This command needs Slack.');
 }
 
 function noApproverError(): ChatelaineError {

@@ -193,6 +193,7 @@ describe('the recipes in the manual', () => {
 
   /** What each recipe promises: a part of the bot's configuration, and a text in an object of some kind. */
   const effects: Record<string, [configuration: object, kind: string, text: string]> = {
+    'Without Slack': [{ git: { people: { ada: ['ada'] } } }, 'NetworkPolicy', '"monitoring"'],
     'Install only alerts': [{ grants: [{ may: ['read', 'inspect'] }] }, 'Deployment', 'chatelaine:YOUR_TAG'],
     'Set up alerts': [
       { alerts: { mention: ['U0000000001', 'U0000000002'] } },
@@ -220,6 +221,7 @@ describe('the recipes in the manual', () => {
       'Europe/Berlin',
     ],
     'Upgrade the bot': [{}, 'Deployment', '"registry.example.org/chatelaine:9fceb02d'],
+    Alertmanager: [{ alerts: { alertmanager: { labels: {} } }, slack: {} }, 'NetworkPolicy', '"monitoring"'],
     'Prometheus rules': [{ web: { metrics: {} } }, 'PrometheusRule', '"ChatelaineSilent"'],
   };
 
@@ -239,6 +241,15 @@ describe('the recipes in the manual', () => {
     const { objects, configuration } = await render(valuesOf('Install only alerts'));
     expect(configuration.alerts?.channel).toBe('C0000000001');
     expect(objects.map((each) => each?.kind)).not.toContain('CronJob');
+  });
+
+  test('the values without Slack are complete, and neither init nor a rule then expects Slack', async () => {
+    const values = merge(valuesOf('Without Slack'), { ...valuesOf('Prometheus rules'), replicas: 6 });
+    const { objects, configuration } = await render(values);
+    expect([configuration.slack, readAsInit(values).slack]).toEqual([undefined, undefined]);
+    const rules = JSON.stringify(objects.find((each) => each?.kind === 'PrometheusRule'));
+    expect(rules).toContain('Run `chatelaine vault status` to see');
+    expect(rules).not.toContain('in Slack');
   });
 
   test('the recipes work together, and the CLI on a laptop keeps the bot’s settings', async () => {

@@ -76,6 +76,7 @@ priorityClassName: {{ quote . }}
 {{/* The bot's configuration: .Values.config plus the release namespace. */}}
 {{- define "chatelaine.config" -}}
 {{- $config := deepCopy .Values.config -}}
+{{- if eq (toString (.Values.slack | default dict).enabled) "false" }}{{ $_ := unset $config "slack" }}{{ end -}}
 {{- $kubernetes := $config.kubernetes | default dict -}}
 {{- if ne (default .Release.Namespace $kubernetes.namespace) .Release.Namespace -}}
 {{- fail "config.kubernetes.namespace must be the release namespace, so leave it out" -}}

@@ -1,9 +1,9 @@
 {{- if not (include "chatelaine.isRemote" .) -}}
-{{- $socketPods := ternary (int .Values.replicas) 0 (eq (dig "slack" "mode" "socket" .Values.config) "socket") -}}
+{{- $config := include "chatelaine.config" . | fromYaml -}}
+{{- $socketPods := ternary (int .Values.replicas) 0 (and (hasKey $config "slack") (eq (dig "slack" "mode" "socket" $config) "socket")) -}}
 {{- if gt $socketPods 5 -}}
 {{- fail "replicas must be at most 5 with Socket Mode: each pod opens two connections, and Slack allows ten. Lower replicas, or set config.slack.mode to http." -}}
 {{- end -}}
-{{- $config := include "chatelaine.config" . | fromYaml -}}
 {{- $secret := .Values.existingSecret | default (printf "%s-tokens" (include "chatelaine.fullname" .)) -}}
 apiVersion: apps/v1
 kind: Deployment

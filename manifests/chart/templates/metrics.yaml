@@ -60,7 +60,11 @@ spec:
     - name: {{ $name }}
       rules:
         {{- $runbooks := .rules.runbooks | trimSuffix "/" }}
-        {{- range $.Files.Get "files/alerts.yaml" | replace "NAMESPACE" $.Release.Namespace | fromYamlArray }}
+        {{- $rules := $.Files.Get "files/alerts.yaml" | replace "NAMESPACE" $.Release.Namespace }}
+        {{- if not (hasKey (include "chatelaine.config" $ | fromYaml) "slack") }}
+        {{- $rules = regexReplaceAll "`/([^`]+)` in Slack" $rules "`chatelaine ${1}`" }}
+        {{- end }}
+        {{- range fromYamlArray $rules }}
         {{- $annotations := omit .annotations "runbook_url" }}
         {{- if $runbooks }}
         {{- $_ := set $annotations "runbook_url" (printf "%s/%s" $runbooks .annotations.runbook_url) }}

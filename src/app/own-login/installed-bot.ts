@@ -41,11 +41,11 @@ export async function assertNoBot(
     ...(deployment === undefined
       ? {
           problem: `a bot manages the context ${context} from elsewhere, as the ServiceAccount ${formatObjectName(account)}`,
-          next: `Use Slack, or run this in the bot’s own cluster and namespace, with its name for this cluster: ${inPod(installedCli(releaseName, releaseName, input), request, ['--cluster', 'NAME'])}`,
+          next: `Run this in the bot’s own cluster and namespace, with its name for this cluster: ${inPod(installedCli(releaseName, releaseName, input), request, ['--cluster', 'NAME'])}`,
         }
       : {
           problem: `the bot is installed in the context ${context}, in the namespace ${deployment.namespace}`,
-          next: `Use Slack, or run: ${inPod(installedCli(deployment.namespace, deployment.name, [...input, ...clusterFlags.map(quoteForShell)]), request, [])}`,
+          next: `Ask the bot instead: ${inPod(installedCli(deployment.namespace, deployment.name, [...input, ...clusterFlags.map(quoteForShell)]), request, [])}`,
         }),
   });
 }

@@ -207,3 +207,5 @@ export function restoreAsterisks(text: string): string {
 export function lowerCase(text: string): string {
   return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
+
+export const slackUserIdPattern = /^[UW][A-Z0-9]{2,20}$/;

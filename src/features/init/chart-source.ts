@@ -96,9 +96,11 @@ export function chartSource(chart: Chart, interval: unknown) {
 
 export function chartValues({ chart, configuration }: Release) {
   // The chart adds the `worker` section to the configuration when it installs the worker.
-  const { worker, ...config } = configuration;
+  const { worker, slack, ...config } = configuration;
   return {
     config: compactStyle(config),
+    // Flux and Argo CD may drop a null before Helm sees it.
+    ...(slack === null && { slack: { enabled: false } }),
     ...(isRecord(worker) && { worker: compactStyle({ enabled: true, ...worker }) }),
     ...imageValue(chart),
     ...chart.platform,

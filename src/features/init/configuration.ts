@@ -70,8 +70,12 @@ export interface Facts {
   readonly refreshInterval?: string | undefined;
   /** The configuration that the repository already has. Absent for a new installation. */
   readonly existing?: PlainMap | undefined;
+  /** By Slack user ID. Without Slack, these are the approvers of pull requests, by their Git usernames. */
   readonly administrators: readonly { readonly id: string; readonly logins: readonly string[] }[];
   readonly alerts?: string | undefined;
+  /** The URL of each of Alertmanager's replicas. */
+  readonly alertmanager?: readonly string[];
+  readonly hasNoSlack?: true;
   /** The worker's `checks` and `issuers`, if this run enables it or adds to them. */
   readonly workerLists?: PlainMap | undefined;
   readonly git?: (GitBase & { readonly app?: GitApp | undefined }) | undefined;
@@ -81,20 +85,18 @@ export const adminGroup = 'platform-admins';
 
 /** Returns only the settings that differ from the chart's defaults. */
 export function buildConfiguration(facts: Facts): PlainMap {
-  const { administrators, alerts, survey, replicas } = facts;
+  const { administrators, survey, replicas } = facts;
   const admins = adminNames(facts);
   const isShamir = replicas.some(
     ({ unsealKey, state }) => unsealKey === undefined && state !== 'unreachable',
   );
   const sections = withoutEmpty({
     vault: vaultSection(facts),
-    ...(admins.length > 0 && {
-      groups: admins.includes(adminGroup) ? { [adminGroup]: administrators.map(({ id }) => id) } : undefined,
-      grants: grantsSection(facts),
-    }),
+    groups: admins.includes(adminGroup) ? { [adminGroup]: administrators.map(({ id }) => id) } : undefined,
+    grants: grantsSection(facts),
     git: gitSection(facts),
     gitops: gitopsSection(facts),
-    alerts: alerts === undefined ? undefined : withoutEmpty({ channel: alerts, mention: admins }),
+    alerts: alertsSection(facts),
     recovery:
       survey.snapshots === undefined
         ? undefined
@@ -102,13 +104,14 @@ export function buildConfiguration(facts: Facts): PlainMap {
             snapshots: { namespace: survey.snapshots.namespace, cronJob: survey.snapshots.name },
             ...(isShamir && withoutEmpty({ shareHolders: admins })),
           },
-    welcome: facts.existing === undefined ? true : undefined,
+    ...(facts.existing === undefined && (facts.hasNoSlack ? { slack: null } : { welcome: true })),
   });
   return facts.workerLists === undefined ? sections : { worker: facts.workerLists, ...sections };
 }
 
 /** Refers to the admins by their group, unless an existing configuration organises them in another way. */
-function adminNames({ administrators, existing }: Facts): readonly string[] {
+function adminNames({ administrators, existing, hasNoSlack }: Facts): readonly string[] {
+  if (hasNoSlack) return [];
   const { groups = { [adminGroup]: [] }, grants } = existing ?? {};
   const hasGroup =
     Object.hasOwn(groups ?? {}, adminGroup) && (grants === undefined || existing?.['groups'] !== undefined);
@@ -119,7 +122,20 @@ function grantsSection(facts: Facts) {
   // A grant without `paths` covers every path, but one without `clusters` covers only the main mount.
   const scope = () => ({ namespaces: ['*'], ...(otherMountsOf(facts).length > 0 && { clusters: ['*'] }) });
   // The CLI's grant gives nothing away: anyone who can run it in a bot pod can also read the bot's own keys there.
-  return [adminNames(facts), ['terminal']].map((to) => ({ to, may: ['admin'], ...scope() }));
+  const admins = adminNames(facts);
+  if (admins.length === 0 && !facts.hasNoSlack) return [];
+  return [admins, ['terminal']]
+    .filter(({ length }) => length > 0)
+    .map((to) => ({ to, may: ['admin'], ...scope() }));
+}
+
+function alertsSection(facts: Facts) {
+  const { alerts: channel, alertmanager: urls = [] } = facts;
+  return withoutEmpty({
+    channel,
+    mention: channel && adminNames(facts),
+    alertmanager: urls.length === 0 ? undefined : { url: urls.length === 1 ? urls[0] : urls },
+  });
 }
 
 function otherMountsOf({ store, survey }: Facts): readonly string[] {
@@ -191,7 +207,7 @@ function normaliseServiceUrl(address: string): string {
   return `${protocol}//${hostname.replace(/^([^.]+\.[^.]+)(?:\.svc(?:\.cluster\.local)?)?$/, '$1')}:${port}`;
 }
 
-function gitSection({ git, administrators }: Facts) {
+function gitSection({ git, administrators, hasNoSlack }: Facts) {
   if (git === undefined) return undefined;
   const { host, address, repository, base, app } = git;
   const people = administrators
@@ -208,7 +224,8 @@ function gitSection({ git, administrators }: Facts) {
         : { app: { ...app, privateKey: { file: '/var/run/secrets/git/app.pem' } } },
     people: Object.fromEntries(people),
     // A sole admin has no one else to approve their changes, so merging counts as approval.
-    approval: administrators.length === 1 ? 'anybody' : undefined,
+    approval:
+      administrators.length === 1 || (hasNoSlack && administrators.length === 0) ? 'anybody' : undefined,
   });
 }
 

@@ -199,6 +199,7 @@ function usualSteps({
   adminSteps,
   locationSteps,
   networkSteps,
+  namespace,
 }: Outcome): readonly string[] {
   const steps = [
     vaultSetup === 'skipped' &&
@@ -210,29 +211,38 @@ function usualSteps({
       'If the installed chart is older than this CLI, upgrade it together with these values. See docs/upgrading.md#upgrade-the-bot.',
     ...(isRunning && plan.changes.length === 0 ? [] : plan.deploySteps),
     ...adminSteps,
-    configuration?.git !== undefined &&
-      !isRunning &&
-      `Protect ${configuration.git.base}, so that only people can push or merge. Otherwise, the bot’s Git token can change what the cluster runs. See docs/git-host.md.`,
-    slackStep(configuration, isRunning),
+    ...(configuration === undefined || isRunning ? [] : firstTimeSteps(configuration)),
+    doctorStep(configuration, isRunning, namespace),
     ...locationSteps,
   ];
   return steps.filter((each) => each !== false);
 }
 
-function slackStep(configuration: Configuration | undefined, isRunning: boolean): string {
+function firstTimeSteps({ git, alerts }: Configuration): readonly (string | false)[] {
+  return [
+    git !== undefined &&
+      `Protect ${git.base}, so that only people can push or merge. Otherwise, the bot’s Git token can change what the cluster runs. See docs/git-host.md.`,
+    alerts?.alertmanager !== undefined &&
+      'Add the bot’s routes to Alertmanager, or a seal may wait five minutes. See docs/alertmanager.md.',
+  ];
+}
+
+function doctorStep(configuration: Configuration | undefined, isRunning: boolean, namespace: string): string {
+  if (configuration !== undefined && configuration.slack === undefined)
+    return `Once the bot runs, check the installation:\n${installedCli(namespace)} doctor`;
   const isWelcomed = configuration?.welcome === true && !isRunning;
-  return `In Slack, run /invite @chatelaine in ${configuration?.alerts === undefined ? 'a' : 'the alerts'} channel${isWelcomed ? '. Once the bot runs, it checks the installation and sends you the result.' : ', then run /vault doctor.'}`;
+  return `In Slack, run /invite @chatelaine in ${configuration?.alerts?.channel === undefined ? 'a' : 'the alerts'} channel${isWelcomed ? '. Once the bot runs, it checks the installation and sends you the result.' : ', then run /vault doctor.'}`;
 }
 
 function optionalSteps({ lacksPaths, configuration }: Outcome): readonly string[] {
   if (configuration === undefined) return [];
-  const { git, web } = configuration;
+  const { git, web, slack } = configuration;
   const steps = [
     git === undefined && 'Optional: to let the bot open pull requests, run init again. See docs/git-host.md.',
     git !== undefined &&
       lacksPaths &&
       'Optional: set gitops.paths to choose where the files for new secrets go. Use a directory that is deployed to the cluster. No common directory was found for your apps. See docs/repository-layout.md.',
-    'Optional: run /secret classify in Slack, to record which keys are safe to rotate. Otherwise, the bot asks at a key’s first rotation.',
+    `Optional: run ${slack ? '/secret classify in Slack' : 'chatelaine secret classify'}, to record which keys are safe to rotate. Otherwise, the bot asks at a key’s first rotation.`,
     web?.page === undefined &&
       'Optional: to enter your own values in a browser, enable the one-time page. See docs/recipes.md#enable-the-one-time-page.',
   ];

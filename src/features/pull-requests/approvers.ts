@@ -9,7 +9,7 @@ import type { ProposalServices } from '../../workflows/proposals/services.ts';
 const maxMentioned = 3;
 
 /**
- * Returns up to three Slack user IDs, or else the name of a group in which everyone but the requester can approve.
+ * Returns up to three keys of `git.people`, or else the name of a group in which everyone but the requester can approve.
  * Returns undefined if no approval is required, or if there are more approvers and no such group.
  */
 export function findApprovers(
@@ -22,7 +22,8 @@ export function findApprovers(
   const approvers = [...people]
     .filter(([id, logins]) => id !== requester.id && !logins.every(isOwn))
     .map(([id]) => id);
-  if (approvers.length <= maxMentioned) return approvers;
+  if (approvers.length <= maxMentioned && approvers.every(({ length }) => length <= maxName))
+    return approvers;
   const matching = Object.entries(groups).filter(([, members]) => {
     const others = members.filter((id) => id !== requester.id);
     return others.length > 0 && others.every((id) => approvers.includes(id));
@@ -30,7 +31,8 @@ export function findApprovers(
   return matching.toSorted(([, a], [, b]) => b.length - a.length)[0]?.[0].slice(0, maxGroupName);
 }
 
-const maxGroupName = 100;
+/** The limits of the stored proposal. */
+const [maxName, maxGroupName] = [21, 100];
 
 /** Returns the Git host logins of the approvers that the card mentions. */
 export function findReviewers(

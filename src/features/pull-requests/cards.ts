@@ -161,7 +161,7 @@ export function approverLines(progress: ProposalProgress): readonly Text[] {
     ];
   if (Array.isArray(approvers) && approvers.length === 1 && needsTwo)
     return [
-      'A request from a terminal needs two approvals, but git.people in the configuration lists only one person. Close the pull request, and run the command in Slack instead.',
+      'A request from a terminal needs two approvals, but git.people in the configuration lists only one person. Add a second person there. A request from a Slack user needs only one approval.',
     ];
   const why = needsTwo ? ', because it was requested from a terminal' : '';
   return [

@@ -34,7 +34,7 @@ export function pathConventionCheck(
       if (score.total < 2) return [];
       const what = `the Vault path pattern for new secrets ${describeScore(score)}`;
       if (configured === undefined) {
-        const question = isWeak(score) ? '. Slack asks for the path if it is unclear' : '';
+        const question = isWeak(score) ? '. The bot asks for the path if it is unclear' : '';
         return [
           findings.ok(
             what,

@@ -1,6 +1,7 @@
 /** Says who can approve a pull request, and how. */
 
 import type { Inline } from '../../core/cards/card.ts';
+import { slackUserIdPattern } from '../../core/names/names.ts';
 import type { ProposalProgress } from './proposal.ts';
 
 type Approvers = Pick<ProposalProgress, 'approvers' | 'needsTwo'>;
@@ -13,7 +14,7 @@ export function nameApprovers({ approvers, needsTwo }: Approvers): readonly Inli
   const last = approvers.length - 1;
   const people = approvers.flatMap((id, index) => [
     ...(index === 0 ? [] : [index < last ? ', ' : needsTwo ? ' and ' : ' or ']),
-    { person: { id, name: id, surface: 'slack' as const } },
+    slackUserIdPattern.test(id) ? { person: { id, name: id, surface: 'slack' as const } } : id,
   ]);
   return needsTwo ? [approvers.length === 2 ? 'Both ' : 'Two of ', ...people] : people;
 }

@@ -17,9 +17,12 @@ const servers = [
   'network-policies',
 ];
 
+const withFlux = ['gitea', 'age', 'flux', 'helm-controller', 'source-controller', 'reloader'];
+
 /** The servers that only one file needs. */
 const moreServers: Readonly<Record<string, readonly string[]>> = {
-  'whole-loop': ['gitea', 'age', 'flux', 'helm-controller', 'source-controller', 'reloader'],
+  'whole-loop': withFlux,
+  'without-slack': [...withFlux, 'openbao'],
 };
 
 /** Arguments without a file are for reference.test.ts. */

@@ -15,8 +15,7 @@ import { type Machine, provideVolume, startMachine } from './machine.ts';
 import { type Credentials, findRoles, initialise, installVault } from './vault.ts';
 import type { VaultCa } from './vault-tls.ts';
 
-export interface Platform extends Machine, Credentials, PodCluster {
-  readonly slack: SlackStandIn;
+export interface Base extends Machine, Credentials, PodCluster {
   readonly vaultCa: VaultCa | undefined;
   /** The namespace `apps`. */
   readonly apps: Apps;
@@ -26,14 +25,17 @@ export interface Platform extends Machine, Credentials, PodCluster {
   readonly answers: { readonly image: string };
 }
 
-export async function startPlatform(vaultCa?: VaultCa): Promise<Platform> {
+export interface Platform extends Base {
+  readonly slack: SlackStandIn;
+}
+
+/** Everything but Slack. `program` is `bao` for OpenBao. */
+export async function startBase(vaultCa?: VaultCa, program = 'vault'): Promise<Base> {
   const machine = await startMachine();
-  const [address, image, slack, tools] = await Promise.all([
-    installVault(machine, vaultCa),
+  const [address, image, tools] = await Promise.all([
+    installVault(machine, vaultCa, program),
     importBotImage(),
-    // The bot's NetworkPolicy only lets it reach Slack on this port.
-    startSlack({ host: podNetwork.gateway, port: 443, rateLimits: false, timeScale: 20 }),
-    Promise.all(['kubectl', 'helm', 'vault'].map(programPath)),
+    Promise.all(['kubectl', 'helm', program].map(programPath)),
     programPath('external-secrets').then(imageWith),
     applyCrds(machine.adminApi, join(filesOf('external-secrets'), 'crds.yaml'), withoutGenerators),
     provideVolume(machine, 'vault-snapshots', 'vault-snapshots'),
@@ -41,27 +43,31 @@ export async function startPlatform(vaultCa?: VaultCa): Promise<Platform> {
   const credentials = await initialise({ ...machine, vaultCa });
   await findRoles(machine);
   process.env['PATH'] = [...tools.map((tool) => dirname(tool)), process.env['PATH']].join(delimiter);
-  const vault = { address, ...credentials, log: '', program: await programPath('vault') };
+  const vault = { address, ...credentials, log: '', program: await programPath(program) };
   const cluster = { ...machine, token: machine.adminToken, vault };
   const env = {
     KUBECONFIG: machine.adminFile,
     VAULT_ADDR: address,
     VAULT_TOKEN: credentials.rootToken,
     ...vaultCa?.env,
-    SLACK_API_URL: slack.apiUrl,
-    BOT_TOKEN: app.botToken,
-    APP_TOKEN: app.appToken,
   };
+  const answers = { image: `${image.repository}:${image.tag}`, setUpVault: true, vaultWrite: true };
+  return { ...cluster, ...credentials, vaultCa, apps: await openApps(cluster, 'apps'), env, answers };
+}
+
+export async function startPlatform(vaultCa?: VaultCa): Promise<Platform> {
+  const base = await startBase(vaultCa);
+  // The bot's NetworkPolicy only lets it reach Slack on this port.
+  const slack = await startSlack({ host: podNetwork.gateway, port: 443, rateLimits: false, timeScale: 20 });
+  const env = { ...base.env, SLACK_API_URL: slack.apiUrl, BOT_TOKEN: app.botToken, APP_TOKEN: app.appToken };
   const answers = {
+    ...base.answers,
     botToken: { env: 'BOT_TOKEN' },
     appToken: { env: 'APP_TOKEN' },
     administrators: ['ada'],
     alerts: channels.platform,
-    image: `${image.repository}:${image.tag}`,
-    setUpVault: true,
-    vaultWrite: true,
   };
-  return { ...cluster, ...credentials, slack, vaultCa, apps: await openApps(cluster, 'apps'), env, answers };
+  return { ...base, slack, env, answers };
 }
 
 /** The bot's settings that only a test needs. None of them affects how soon an outage is announced. */

@@ -1,6 +1,6 @@
 /** Installs and operates three Vault pods, as their admin would without the bot. */
 
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { runHelm } from '../servers/chart.ts';
 import { programPath } from '../servers/locate.ts';
@@ -36,14 +36,15 @@ listener "tcp" {
 `;
 export const serverConfig = configWith('tls_disable = true');
 
-/** With a CA, Vault uses TLS. Returns the URL of the Service `vault-active`. */
-export async function installVault(machine: Machine, ca?: VaultCa): Promise<string> {
+/** With a CA, Vault uses TLS. `program` is `bao` for OpenBao. Returns the URL of the Service `vault-active`. */
+export async function installVault(machine: Machine, ca?: VaultCa, program = 'vault'): Promise<string> {
   await importImage(
     `${vaultImage.repository}:${vaultImage.tag}`,
     { Env: ['PATH=/bin', 'HOME=/tmp'] },
     async (root) => {
       await addBusybox(root);
-      await addProgram(root, await programPath('vault'), '/bin/vault');
+      await addProgram(root, await programPath(program), `/bin/${program}`);
+      if (program !== 'vault') await symlink(program, join(root, 'bin/vault'));
       // Vault needs the dynamic loader, which `ldd` only lists for a program that has libraries.
       await addProgram(root, '/bin/true', '/usr/bin/true');
       // The upstream chart starts Vault through this script.
@@ -60,6 +61,7 @@ export async function installVault(machine: Machine, ca?: VaultCa): Promise<stri
     injector: { enabled: false },
     server: {
       ...tls?.serverValues,
+      ...(program === 'bao' && { activeLabel: 'openbao-active' }),
       image: vaultImage,
       affinity: '',
       // A probe over the network fails when the pod is cut off, so the pod becomes unready as on a dead node.

@@ -40,7 +40,7 @@ export function clusterSteps(
     ...(isListed ? [] : [configurationStep(cluster, local, bot)]),
     `If ${name} has its own Vault, add it to \`vaults\`. If it reaches the same Vault at another URL, add that URL to vault.knownAs.`,
     `Add \`clusters: [${name}, ${local}]\` to each grant that should cover both clusters. A grant without \`clusters\` covers only the bot’s own cluster.`,
-    'Deploy the new configuration, then run /vault doctor in Slack.',
+    'Deploy the new configuration, then run the bot’s doctor.',
   ];
 }
 

@@ -18,6 +18,7 @@ const order: readonly QuestionName[] = [
   'createSecret',
   'botToken',
   'appToken',
+  'alertmanager',
   'administrators',
   'alerts',
   'worker',

@@ -14,7 +14,9 @@ import type { Tokens, TokensStorage } from '../tokens/storage.ts';
 import { type Prompt, skipsOptional } from './prompt.ts';
 import {
   askAdministrators,
+  askAlertmanager,
   askAlerts,
+  askApprovers,
   askChart,
   askChartRevision,
   askGit,
@@ -40,9 +42,10 @@ export interface InterviewOptions {
   readonly call: Call;
 }
 
-export interface UserAnswers extends Pick<Facts, 'administrators' | 'alerts' | 'git'> {
+export interface UserAnswers
+  extends Pick<Facts, 'administrators' | 'alerts' | 'alertmanager' | 'hasNoSlack' | 'git'> {
   readonly review: Review;
-  /** Absent unless the user entered both Slack tokens. */
+  /** Absent if the Secret exists, or can't be created, or the user has skipped a Slack token that the bot needs. */
   readonly tokens?: Tokens;
   /** The Git credentials to add to a Secret that already exists. */
   readonly additions?: Tokens;
@@ -60,26 +63,65 @@ export async function askUser(options: InterviewOptions): Promise<UserAnswers> {
     alerts: !isKnown(options, 'alerts'),
     pullRequests: options.installation !== undefined && !isKnown(options, 'git'),
   });
-  const slack = ['sops', 'cluster'].includes(storage) ? await askSlack(prompt, checks) : noSlack;
-  const people = hasAdmins ? knownAdmins(known, slack.people) : await askAdministrators(prompt, slack.people);
-  const alerts = isKnown(options, 'alerts') ? known.alerts?.channel : await askAlerts(prompt);
-  return { alerts, ...(await reviewAndAskForGit(options, people, slack.values)) };
+  const isNewSecret = ['sops', 'cluster'].includes(storage);
+  const slack = isNewSecret && known.slack !== undefined ? await askSlack(prompt, checks) : noSlack;
+  const hasSkippedSlack = isNewSecret && slack.people.length === 0;
+  const alertmanager = await askForAlertmanager(options, hasSkippedSlack);
+  if (known.slack === undefined || (alertmanager.length > 0 && !mentionsSlack(options, slack.people))) {
+    prompt.expect({ administrators: false, alerts: false });
+    const rest = await reviewAndAskForGit(options, undefined, isNewSecret ? new Map() : undefined);
+    return { alertmanager, hasNoSlack: true, ...rest };
+  }
+  return { alertmanager, ...(await askForSlackUsers(options, slack, hasAdmins)) };
 }
 
-/** A new installation offers pull requests in the review list, if there is one. Otherwise, it asks. */
+/** A pipe isn't asked, because its replies are matched to the questions by their order. */
+function askForAlertmanager(
+  options: InterviewOptions,
+  hasSkippedSlack: boolean,
+): Promise<readonly string[]> | readonly [] {
+  const { prompt, installation } = options;
+  const isOffered = prompt.hasPerson && hasSkippedSlack && installation === undefined;
+  const isAsked = !isKnown(options, 'alerts') && (isOffered || prompt.hasAnswer('alertmanager'));
+  return isAsked ? askAlertmanager(prompt) : [];
+}
+
+function mentionsSlack({ prompt, installation }: InterviewOptions, members: readonly Person[]): boolean {
+  const keys = ['administrators', 'alerts'] as const;
+  return installation !== undefined || members.length > 0 || keys.some((key) => prompt.hasAnswer(key));
+}
+
+async function askForSlackUsers(
+  options: InterviewOptions,
+  { people: members, values }: typeof noSlack,
+  hasAdmins: boolean,
+): Promise<UserAnswers> {
+  const { prompt, known } = options;
+  const people = hasAdmins ? knownAdmins(known, members) : await askAdministrators(prompt, members);
+  const alerts = isKnown(options, 'alerts') ? known.alerts?.channel : await askAlerts(prompt);
+  return { alerts, ...(await reviewAndAskForGit(options, people, values.size > 0 ? values : undefined)) };
+}
+
+/** The admins in Slack. Undefined for an installation without Slack. */
+type Admins = readonly Person[] | undefined;
+
+/**
+ * A new installation offers pull requests in the review list, if there is one. Otherwise, it asks. `tokens` is set if
+ * this run creates the Secret.
+ */
 async function reviewAndAskForGit(
   options: InterviewOptions,
-  people: readonly Person[],
-  slack: Tokens,
+  people: Admins,
+  tokens: Tokens | undefined,
 ): Promise<UserAnswers> {
   const { prompt } = options;
-  const isPossible = canSetUpGit(options, people, slack);
+  const isPossible = canSetUpGit(options, people, tokens);
   const isImplied = impliesPullRequests(options);
   const isListed = options.installation === undefined && skipsOptional(prompt, 'pullRequests');
   const review = await options.review(isPossible && !isImplied && isListed);
   const isWanted = isPossible && (isImplied || (review.wantsPullRequests ?? (await askPullRequests(prompt))));
   const proposals = isWanted ? await askProposals(options, people) : withoutProposals(people);
-  return { review, ...withTokens(proposals, slack) };
+  return { review, ...withTokens(proposals, tokens) };
 }
 
 /** Values that `init` can't read are assumed to have every section. */
@@ -93,15 +135,18 @@ function knownAdmins(known: Configuration, members: readonly Person[]): readonly
   );
 }
 
-/** The Git credentials are stored with the Slack tokens, so they are only asked for if that Secret will exist. */
-function canSetUpGit(options: InterviewOptions, people: readonly Person[], slack: Tokens): boolean {
+/** The Git credentials are stored with the other tokens, so they are only asked for if that Secret will exist. */
+function canSetUpGit(options: InterviewOptions, people: Admins, tokens: Tokens | undefined): boolean {
   const canAdd = ['existing', 'git'].includes(options.storage) && !isKnown(options, 'git');
   // Who can approve depends on the admins, so wait until they are known.
-  return (slack.size > 0 || canAdd) && (people.length > 0 || isKnown(options, 'git'));
+  return (tokens !== undefined || canAdd) && (people?.length !== 0 || isKnown(options, 'git'));
 }
 
-function withTokens({ values, ...answers }: Proposals, slack: Tokens): Omit<UserAnswers, 'review'> {
-  if (slack.size > 0) return { ...answers, tokens: new Map([...slack, ...values]) };
+function withTokens(
+  { values, ...answers }: Proposals,
+  tokens: Tokens | undefined,
+): Omit<UserAnswers, 'review'> {
+  if (tokens !== undefined) return { ...answers, tokens: new Map([...tokens, ...values]) };
   return values.length === 0 ? answers : { ...answers, additions: new Map(values) };
 }
 
@@ -117,14 +162,14 @@ interface Proposals extends Pick<Facts, 'administrators' | 'git'> {
   readonly values: readonly (readonly [KeyName, SecretValue])[];
 }
 
-function withoutProposals(people: readonly Person[]): Proposals {
+function withoutProposals(people: Admins = []): Proposals {
   return { administrators: people.map(({ id }) => ({ id, logins: [] })), values: [] };
 }
 
 /** Asks which Git host receives pull requests, and how the bot authenticates to it. */
 async function askProposals(
   { prompt, checks, source, call }: InterviewOptions,
-  people: readonly Person[],
+  people: Admins,
 ): Promise<Proposals> {
   const found = source && parseGitRemote(source.url);
   if (found === undefined) {
@@ -134,22 +179,28 @@ async function askProposals(
     );
     return withoutProposals(people);
   }
-  prompt.expect({ git: true, gitToken: true, gitAccounts: people.length > 1 });
+  prompt.expect({ git: true, gitToken: true, gitAccounts: people?.length !== 1 });
   const remote: GitBase = { ...(await askGitHost(prompt, found)), base: source?.branch ?? 'main' };
   const git = await askGit(prompt, checks, { remote, call });
   if (git === undefined) return withoutProposals(people);
+  const administrators = await askForAccounts(prompt, people, remote);
   // A sole admin approves by merging, so branch protection only matters with several admins.
-  if (people.length > 1 && !git.plan.canProtect) {
+  if (administrators.length > 1 && !git.plan.canProtect) {
     prompt.say(
       `  ▲ Your plan doesn’t offer branch protection, so anyone with write access to ${remote.base} can merge without approval. The bot won’t write any values if a pull request is merged without approval.`,
     );
   }
+  return { administrators, git: { ...remote, app: git.app }, values: [...git.values] };
+}
+
+async function askForAccounts(
+  prompt: Prompt,
+  people: Admins,
+  remote: GitBase,
+): Promise<Facts['administrators']> {
+  if (people === undefined) return (await askApprovers(prompt, remote)).map((id) => ({ id, logins: [id] }));
   const logins = people.length > 1 ? await askLogins(prompt, people, remote) : [];
-  return {
-    administrators: people.map(({ id }, index) => ({ id, logins: logins.slice(index, index + 1) })),
-    git: { ...remote, app: git.app },
-    values: [...git.values],
-  };
+  return people.map(({ id }, index) => ({ id, logins: logins.slice(index, index + 1) }));
 }
 
 /** The chart that belongs to this version of the CLI, as far as the CLI can tell. It supplies the default answers. */

@@ -25,7 +25,7 @@ export async function chooseSecretPath(
   return prompt.ask<string | undefined>({
     key: 'secretPath',
     ask: 'Which Vault path should new secrets get?',
-    hint: `Enter a template such as ${defaultSecretPath}. If you leave it empty, the bot follows similar secrets, and asks in Slack if it is unsure.`,
+    hint: `Enter a template such as ${defaultSecretPath}. If you leave it empty, the bot follows similar secrets, and asks if it is unsure.`,
     default: '',
     read: (typed) =>
       typed === '' || SecretPathTemplate.safeParse(typed).success

@@ -166,7 +166,10 @@ function settings(values: unknown, namespace: unknown) {
     return list ? [[name, list] as const] : [];
   });
   const worker = { ...(valueAt(configuration, 'worker') as object), ...Object.fromEntries(lists) };
-  const added = lists.length > 0 ? { worker } : {};
+  const added = {
+    ...(lists.length > 0 && { worker }),
+    ...(valueAt(values, 'slack', 'enabled') === false && { slack: null }),
+  };
   return {
     values: isRecord(values) ? values : {},
     configuration: isRecord(configuration)

@@ -233,8 +233,8 @@ export function setValuesAction({ target }: ProposalProgress, missing: readonly 
 
 /** For a request from a terminal, which has no message that anyone follows. It names no Vault path. */
 export function valuesNeededComment(progress: ProposalProgress, missing: readonly KeyName[]): string {
-  const { command } = setValuesAction(progress, missing).command;
-  return `This change is waiting for ${plural(missing.length, 'a value', 'values')}. Run \`${command}\` in Slack, or the same with \`chatelaine\` in a terminal. Never post a value here.`;
+  const { line } = setValuesAction(progress, missing).command;
+  return `This change is waiting for ${plural(missing.length, 'a value', 'values')}. Run \`chatelaine ${line}\`. Never post a value here.`;
 }
 
 /** Notifies the requester in the thread. It is never updated, so the status and the button are on the main message. */
@@ -246,7 +246,7 @@ export function valuesNeededCard(progress: ProposalProgress, missing: readonly K
       [
         'The pull request was merged. Run ',
         setValuesAction(progress, missing).command,
-        ' and follow the instructions. Never type a secret value in Slack.',
+        ' and follow the instructions. Never type a secret value in a chat.',
       ],
       ...addedKeyLines(progress, addedKeysAmong(progress, missing)),
     ],

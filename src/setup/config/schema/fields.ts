@@ -1,6 +1,7 @@
 /** Field types that several sections of the configuration share. */
 
 import { z } from 'zod';
+import { slackUserIdPattern } from '../../../core/names/names.ts';
 import { channelIdOf, channelIdOrLink, channelRequirement } from '../../../core/pasted-values.ts';
 import { isTimeZone } from '../../../core/time.ts';
 
@@ -30,7 +31,7 @@ export const url = z
   .url({ protocol: /^https?$/, error: 'must be a URL that starts with http:// or https://' })
   .refine((text) => !text.includes('@'), 'must not contain a username or password');
 
-export const slackUserId = z.string().regex(/^[UW][A-Z0-9]{2,20}$/, 'must be a Slack user ID (U…)');
+export const slackUserId = z.string().regex(slackUserIdPattern, 'must be a Slack user ID (U…)');
 
 export const channelId = z
   .string({ error: channelRequirement })

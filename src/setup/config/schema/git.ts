@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { BranchName, GitLogin, RepositoryName } from '../../../core/names/git.ts';
 import { gitHostKinds } from '../../../core/ports/git-host.ts';
-import { nonEmptyText, portNumber, secretSource, slackUserId, url } from './fields.ts';
+import { nonEmptyText, portNumber, secretSource, url } from './fields.ts';
 
 const numericId = z
   .union([z.int().min(0), z.string().regex(/^[0-9]{1,20}$/, 'must be a numeric ID')], {
@@ -67,9 +67,9 @@ export const Git = z
         description:
           'How the bot authenticates to the Git host. Use `token: { file }` for a dedicated bot account, or `app` for a GitHub App.',
       }),
-    people: z.record(slackUserId, z.array(GitLogin).min(1)).default({}).meta({
+    people: z.record(nonEmptyText.max(100), z.array(GitLogin).min(1)).default({}).meta({
       description:
-        'Maps each person’s Slack user ID to their usernames on the Git host. The bot ignores pull request approvals from accounts that aren’t listed here.',
+        'Maps each person to their usernames on the Git host. With Slack, the key must be their Slack user ID, by which the bot detects that someone approves their own request. Without Slack, it can be any name. The bot ignores pull request approvals from accounts that aren’t listed here.',
     }),
     approval: z.enum(['second-person', 'anybody']).default('second-person').meta({
       description:

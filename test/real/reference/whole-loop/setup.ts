@@ -8,7 +8,7 @@ import { startNewUser } from '../../new-user.ts';
 import { type Gitea, startGitea, withToken } from '../../servers/gitea.ts';
 import { applyManifests } from '../../servers/manifests.ts';
 import { podNetwork } from '../../servers/pods/isolate.ts';
-import { startPlatform } from '../platform.ts';
+import { type Base, startPlatform } from '../platform.ts';
 import type { Setup } from '../setup.ts';
 import { write } from '../vault.ts';
 import { makeVaultCa } from '../vault-tls.ts';
@@ -34,9 +34,17 @@ export interface Loop extends Setup {
 export async function startLoop(): Promise<Loop> {
   // This blocks the process, so it must come before the mock Slack starts.
   const previousProgram = buildCommit(previousCommit);
-  const vaultCa = await makeVaultCa();
-  const platform = await startPlatform(vaultCa);
-  const { adminApi, apps, processes, vault } = platform;
+  const platform = await startPlatform(await makeVaultCa());
+  const deployed = await deployFromGit(platform);
+  const releases = await publishReleases(platform, deployed.gitea, previousProgram);
+  await writeAnswers({ ...platform, ...deployed }, releases.current);
+  const initOutput = await deployed.person.type('chatelaine init --yes --answers answers.yaml');
+  return { ...platform, ...deployed, initOutput, releases, previousProgram };
+}
+
+/** Starts Gitea and Flux, which deploy External Secrets and two apps, and gives the user a clone. */
+export async function deployFromGit(platform: Base) {
+  const { vaultCa, adminApi, apps, processes, vault } = platform;
   const { folder } = processes;
   await adminApi.need('POST', '/api/v1/namespaces', { metadata: { name: 'flux-system' } });
   const [gitea, ageKey, web, wiki] = await Promise.all([
@@ -52,7 +60,7 @@ export async function startLoop(): Promise<Loop> {
     { gitea, folder },
     {
       ...ageKey.files,
-      ...(await externalSecretsFiles(vaultCa.cert)),
+      ...(await externalSecretsFiles(vaultCa!.cert)),
       ...namespaceFiles('apps', ['web', 'wiki']),
       ...appFiles('web'),
       ...appFiles('wiki', { release: false }),
@@ -71,8 +79,7 @@ export async function startLoop(): Promise<Loop> {
     stringData: { username: gitea.admin.name, password: gitea.admin.token },
   });
   await applyManifests(adminApi, bootstrapObjects(repository.url));
-  const [releases, person] = await Promise.all([
-    publishReleases(platform, gitea, previousProgram),
+  const [person] = await Promise.all([
     startNewUser({
       home: join(folder, 'home'),
       repository,
@@ -83,9 +90,7 @@ export async function startLoop(): Promise<Loop> {
     wiki.untilServing(),
   ]);
   await person.type('git config user.name Ada && git config user.email ada@example.org');
-  await writeAnswers({ ...platform, person, gitea }, releases.current);
-  const initOutput = await person.type('chatelaine init --yes --answers answers.yaml');
-  return { ...platform, person, web, wiki, initOutput, gitea, homelab, releases, previousProgram };
+  return { person, web, wiki, gitea, homelab };
 }
 
 export function writeAnswers(

@@ -107,6 +107,23 @@ describe('a valid configuration', () => {
   });
 });
 
+test('git.people only takes other names than Slack IDs without Slack', () => {
+  const git = `${vault}git: { host: gitea, address: https://git.test, repository: a/b, auth: { token: { file: /t } }, people: { ada: [ada] } }\n`;
+  expect(read(git).configuration.git?.people).toEqual({ ada: ['ada'] });
+  const slack = 'slack: { botToken: { file: /bot }, appToken: { file: /app } }\n';
+  expect(errorsIn(git + slack).join()).toContain('git.people.ada must be a Slack user ID');
+});
+
+test.each([
+  ['{}', 'needs `channel` or `alertmanager`'],
+  ['{ alertmanager: { url: "http://a:b@am" } }', 'must not contain a username'],
+  ['{ alertmanager: { url: [] } }', 'alerts.alertmanager.url'],
+  ['{ alertmanager: { url: "http://am", labels: { severity: low } } }', 'that the bot sets itself'],
+  ['{ alertmanager: { url: "http://am", authorization: { file: /empty } } }', 'an empty file'],
+])('alerts: %s is refused', (alerts, problem) => {
+  expect(errorsIn(`${vault}alerts: ${alerts}\n`).join()).toContain(problem);
+});
+
 test.each([
   ['http://secrets.example.org', 'must use https, because people submit secret values to it'],
   ['https://example.org/secrets', 'must be a URL without a path'],

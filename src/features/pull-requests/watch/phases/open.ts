@@ -131,7 +131,7 @@ async function expire(context: PhaseContext, record: ProposalRecord, number: num
   const freeze = await freezeBlocking(context, record);
   if (freeze !== undefined) return messages.show(record, expiredCard(record.progress, freeze), call);
   const text =
-    'Closed because it was not merged in time. Run the command again in Slack if you still need this change.';
+    'Closed because it was not merged in time. Run the command again if you still need this change.';
   await gitHost.comment(number, { mark: 'expired', text }, call);
   await gitHost.closeProposal(number, call);
 }

@@ -1,7 +1,8 @@
 {{- $server := .Values.server }}
 {{- $scheme := ternary "http" "https" .Values.global.tlsDisable }}
 {{- $labels := dict "app.kubernetes.io/name" "vault" "app.kubernetes.io/instance" "vault" "component" "server" }}
-{{- $selectors := dict "vault" dict "vault-internal" dict "vault-active" (dict "vault-active" "true") "vault-standby" (dict "vault-active" "false") }}
+{{- $active := $server.activeLabel }}
+{{- $selectors := dict "vault" dict "vault-internal" dict "vault-active" (dict $active "true") "vault-standby" (dict $active "false") }}
 {{- range $name, $selector := $selectors }}
 {{- $isHeadless := eq $name "vault-internal" }}
 ---

@@ -79,7 +79,7 @@ test('without a cluster, asks for one unless only one cluster has the secret', a
     '--mount vault:kv',
   );
   expect((await ask(world, '/secret adopt staging:jellyfin nope')).text).toContain(
-    '/secret set staging:media/jellyfin nope',
+    '/secret new staging:media/jellyfin nope --kind typed',
   );
   expect(world.gitHost.pulls().filter(({ state }) => state === 'open')).toEqual([]);
 });

@@ -176,7 +176,7 @@ describe('/secret new', () => {
       user: people.admin,
       values: { 'field:dns': 'not a name', 'field:target': 'home/vikunja' },
     });
-    expect(sent.view?.errors['field:dns']).toContain('not a name');
+    expect(sent.view?.errors['field:dns']).toContain('“not” is not a fully qualified domain name');
     world.slack.closeView(people.admin);
   });
 });

@@ -5,7 +5,15 @@ import type { Call } from '../async/call.ts';
 export type AlertLabels = Readonly<Record<string, string>>;
 
 /** The labels that the bot sets itself, and finds its alerts by. */
-export const ownLabels = ['alertname', 'severity', 'job', 'installation', 'incident', 'source'] as const;
+export const ownLabels = [
+  'alertname',
+  'severity',
+  'job',
+  'installation',
+  'incident',
+  'source',
+  'step',
+] as const;
 
 /** Its labels are its identity. Times are in milliseconds since 1970. */
 export interface Alert {

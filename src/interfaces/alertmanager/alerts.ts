@@ -56,7 +56,7 @@ function incidentLabel({ alertname, source, number }: IncidentReport, installati
 }
 
 /**
- * Each severity is an alert of its own, so that a change notifies people. The warning of an incident that has become
+ * Each severity and step is an alert of its own, because a new text notifies nobody. The warning of an incident that has become
  * critical keeps firing. The critical alert ends once Vault serves again, or the next outage would notify nobody.
  */
 export function alertsWhileOpen(
@@ -64,7 +64,7 @@ export function alertsWhileOpen(
   firing: readonly Alert[],
   context: AlertContext,
 ): readonly Alert[] {
-  const { alertname, source, since, card } = report;
+  const { alertname, source, since, card, step } = report;
   const severity = card.isLoud === true ? 'critical' : 'warning';
   const [installation] = context.installations;
   const own = {
@@ -72,8 +72,11 @@ export function alertsWhileOpen(
     severity,
     incident: incidentLabel(report, installation),
     ...(source && { source }),
+    ...(step && { step }),
   };
-  const isNew = !firing.some(({ labels }) => labels['severity'] === severity);
+  const isNew = !firing.some(
+    ({ labels }) => labels['severity'] === severity && (step === undefined || labels['step'] === step),
+  );
   const title = ['No longer critical, but not over: ', card.title].flat();
   return [...(isNew ? [newAlert(own, Date.parse(since), context)] : []), ...firing].map((alert) =>
     severity === 'warning' && alert.labels['severity'] === 'critical'

@@ -11,6 +11,8 @@ export interface IncidentReport {
   readonly number: number | undefined;
   readonly since: string;
   readonly card: Card;
+  /** Names what a person has to do now. People are notified again when such a step comes up. */
+  readonly step?: string | undefined;
   /** Whether the problem is gone. The incident stays a while longer, in case it returns. */
   readonly isOver: boolean;
 }

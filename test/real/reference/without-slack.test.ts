@@ -11,7 +11,7 @@ import { podNetwork, scratch } from '../servers/pods/isolate.ts';
 import { until } from '../servers/until.ts';
 import { commandIn, enterKeys } from './instructions.ts';
 import { startBase } from './platform.ts';
-import { findRoles, nodes, restart, urlOf, write } from './vault.ts';
+import { findRoles, nodes, restart, urlOf } from './vault.ts';
 import { makeVaultCa } from './vault-tls.ts';
 import { botFolder, untilRunning } from './whole-loop/install.ts';
 import { appFiles } from './whole-loop/repository.ts';
@@ -109,12 +109,13 @@ describe.runIf(tmpdir() === scratch)('without Slack', () => {
   test('a seal reaches the receiver with its unseal command, and is resolved after the unseal', async () => {
     const isSeal = ({ labels }) => labels.alertname === 'ChatelaineVault' && labels.severity === 'critical';
     const began = performance.now();
-    const { active, standby, otherStandby } = await findRoles(site);
-    // Only the active node can be sealed, so the standbys are restarted first.
-    await Promise.all([standby, otherStandby].map((node) => restart(site, node)));
-    await write(await urlOf(site, active), site.rootToken, 'sys/seal', {}).catch(() => restart(site, active));
+    // The nodes are unreachable first, and then sealed.
+    await Promise.all(nodes.map((node) => restart(site, node)));
     await Promise.all(nodes.map((node) => urlOf(site, node)));
-    const { annotations } = await received('firing', isSeal);
+    const { annotations } = await received(
+      'firing',
+      (alert) => isSeal(alert) && alert.labels.step === 'unseal',
+    );
     const [command] = annotations.description.split('\n');
     expect(command).toMatch(/^kubectl exec .* bao operator unseal/);
     const [first] = /vault-\d/.exec(command);

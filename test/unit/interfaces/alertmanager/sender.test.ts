@@ -86,6 +86,16 @@ test('each outage within one incident notifies, and nothing claims a repair befo
   expect(await after(recovered)).toEqual(['end warning: recovered', 'end critical: recovered']);
 });
 
+test('a step that comes up during an outage notifies once more', async () => {
+  const { addPod, pass } = openWorld();
+  const pod = addPod({ incidents: [seal({ ...sealed, title: 'unreachable' })] });
+  await pass(1);
+  pod.incidents = [{ ...seal(sealed), step: 'unseal' }];
+  expect(await pass(100)).toEqual(['start critical: sealed']);
+  pod.incidents = [seal({ ...sealed, title: 'no leader' })];
+  expect(await pass(100)).toEqual([]);
+});
+
 test('a new leader has time to notice a problem that wasn’t saved, and then ends its alert', async () => {
   const world = openWorld();
   world.addPod({ incidents: [seal(sealed)] });

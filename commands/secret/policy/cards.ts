@@ -69,7 +69,7 @@ export function intervalLines(every: string | undefined, auto?: boolean): readon
   if (every === undefined || every === 'never') return [];
   return [
     auto
-      ? 'When a rotation is due, Chatelaine will run it during the next nightly rotation window, and report any problem like an alert.'
+      ? 'When a rotation is due, Chatelaine will run it during the next nightly rotation window, and notify you if anything goes wrong.'
       : 'You will get a reminder when it is overdue. To rotate it automatically, add --auto.',
   ];
 }

@@ -88,7 +88,7 @@ export class IncidentPublisher<S extends Incidents> {
   }
 
   async #publishOne(number: number, signal: AbortSignal): Promise<void> {
-    if (this.#options.place['surface'] === 'none') return this.#dropIfEnded(number);
+    if (this.#options.place['surface'] === 'none') return this.#dropIfEnded(number, signal);
     await this.#postOnce(number, signal);
     await this.#edit(number, false, signal);
     for (let next = this.#find(number); next?.messageRef !== undefined; next = this.#find(number)) {
@@ -107,10 +107,18 @@ export class IncidentPublisher<S extends Incidents> {
     this.#state.update((state) => removeIncident(state, number));
   }
 
-  /** Without a Slack channel, there is no message to finish first. */
-  #dropIfEnded(number: number): void {
-    if (this.#find(number)?.endedAt !== undefined)
-      this.#state.update((state) => removeIncident(state, number));
+  /** Without a Slack channel, there is no message to finish. The alert lacks what `complete` adds, so that becomes a notice. */
+  async #dropIfEnded(number: number, signal: AbortSignal): Promise<void> {
+    const incident = this.#find(number);
+    if (incident?.endedAt === undefined) return;
+    const { cards, surface, place } = this.#options;
+    const [basic, call] = [this.#cardOf(incident), { signal, requestId: 'alert' }];
+    const card = (await cards.complete?.(basic, incident, call)) ?? basic;
+    if (!isDeepStrictEqual(card, basic)) {
+      const title = 'An outage is over, but a change may be unfinished';
+      await surface.show(place, { ...card, title }, call, this.#nameOf(incident));
+    }
+    this.#state.update((state) => removeIncident(state, number));
   }
 
   async #postOnce(number: number, signal: AbortSignal): Promise<void> {

@@ -7,7 +7,7 @@ import type { SyncMonitor } from '../link/alert.ts';
 import { Monitor } from '../monitor.ts';
 import { type SharedMonitorOptions, withClusterTiming } from '../monitor-options.ts';
 import { failureCard } from './cards.ts';
-import { type FailureState, failureRecord } from './incidents.ts';
+import { type FailureState, failureRecord, hasOtherCause } from './incidents.ts';
 import { FailureObserver, type FailureSources, type ObservedFailures } from './observe.ts';
 
 interface MonitoredFailures {
@@ -32,6 +32,7 @@ export function monitorFailures(
       observer.failing = undefined;
     },
     record: { ...failureRecord, instance: mount.instance },
+    isDoubtful: hasOtherCause,
     cards: {
       incident: (_, incident) => failureCard(incident, options.rules),
       duplicate: (incident) => duplicateCard(incident, listFailingAction),

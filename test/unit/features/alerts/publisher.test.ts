@@ -10,7 +10,7 @@ import { type Incidents, markPublished, newIncident } from '../../../../src/work
 const since = Date.parse('2026-11-24T02:14:00.000Z');
 const signal = new AbortController().signal;
 
-function openPublisher() {
+function openPublisher(place = { surface: 'test' }, complete?) {
   const edits: { readonly message: string; readonly card: Card; readonly change: CardChange }[] = [];
   const world = {
     state: { last: 1, incidents: [newIncident(1, since)] } as Incidents,
@@ -21,9 +21,10 @@ function openPublisher() {
   const publisher = new IncidentPublisher<Incidents>(
     {
       record: { name: 'incidents' },
-      place: { surface: 'test' },
+      place,
       clock: systemClock,
       cards: {
+        complete,
         incident: ({ incidents }) => ({ state: 'warning', title: `it has ${incidents[0]?.changes} turns` }),
         entry: (entry, _, at) => timelineCard(entry, at),
         duplicate: (incident) =>
@@ -88,4 +89,16 @@ test('a post whose response was lost is brought up to date after the retry', asy
   await expect(publisher.publish(signal)).rejects.toThrow('no response');
   await publisher.publish(signal);
   expect(edits).toHaveLength(1);
+});
+
+test.each([
+  ['a change is left to finish', (card) => ({ ...card, lines: ['Finish the change.'] }), 1],
+  ['nothing is left to do', (card) => card, 0],
+])('without a channel, an incident after which %s', async (_, complete, posts) => {
+  const { world, publisher } = openPublisher({ surface: 'none' }, complete);
+  await publisher.publish(signal);
+  expect(world.posts).toBe(0);
+  world.state = { last: 1, incidents: [{ ...newIncident(1, since), endedAt: new Date().toISOString() }] };
+  await publisher.publish(signal);
+  expect(world).toMatchObject({ posts, state: { incidents: [] } });
 });

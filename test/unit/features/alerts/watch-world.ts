@@ -9,7 +9,7 @@ import type { Leases } from '../../../../src/core/ports/leases.ts';
 import type { MessageRef, ThreadedSurface } from '../../../../src/core/ports/surface.ts';
 import type { ExpiringCertificate, Vault, VaultFault } from '../../../../src/core/ports/vault.ts';
 import { watchAlerts } from '../../../../src/features/alerts/watch.ts';
-import type { TaskSignals } from '../../../../src/features/tasks.ts';
+import type { TaskSignals, Watcher } from '../../../../src/features/tasks.ts';
 import { MetadataCache } from '../../../../src/keys/catalog/metadata-cache.ts';
 import { runScheduledRotations } from '../../../../src/workflows/rotation/schedule/schedule.ts';
 import { FakeCluster } from '../../../support/fake-cluster.ts';
@@ -42,6 +42,8 @@ export interface WatchWorld {
   /** How old an earlier result could be, for each check of Vault's requests. */
   readonly faultMaxAges: (number | undefined)[];
   metadata(path: string): Promise<unknown>;
+  /** What the last pod reports to Alertmanager. */
+  reports?: Watcher['reports'];
   /** If set, the pods that start afterwards find a scheduled rotation due, and run it with this. */
   rotate?: () => Promise<string>;
   slackDown: boolean;
@@ -199,7 +201,9 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
             checkIntervalMs: pollMs,
             data: { verify: (call) => options.signals.dataWatchOf(layoutOfOne.main.vault).verify(call) },
           };
-          return [watchAlerts(options), ...(nightly ? [runScheduledRotations(nightly)] : [])];
+          const alerts = watchAlerts(options);
+          world.reports = alerts.reports;
+          return [alerts, ...(nightly ? [runScheduledRotations(nightly)] : [])];
         },
       });
       watches.set(watch, name);

@@ -42,6 +42,18 @@ test('failing ExternalSecrets get one message per cause, which is edited in plac
   expect(world.messages).toHaveLength(1);
 });
 
+test('an incident isn’t over while its ExternalSecret fails with another error', async () => {
+  world.startReplica('first');
+  world.cluster.failed = [failing('media/jellyfin')];
+  await saying('can’t be synced');
+  world.cluster.failed = [failing('media/jellyfin', { group: 'timeout', description: 'timeout' })];
+  await saying('the error has changed');
+  expect(world.reports().incidents[0]).toMatchObject({ number: 1, isOver: false });
+  world.cluster.failed = [];
+  await saying('No longer failing');
+  expect(world.reports().incidents.find(({ number }) => number === 1).isOver).toBe(true);
+});
+
 test('a value that Vault lacks can be provided from the alert', async () => {
   world.startReplica('first');
   world.cluster.failed = [failing('media/jellyfin', { lacksValue: true })];

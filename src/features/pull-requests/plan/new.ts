@@ -205,7 +205,7 @@ async function checkPath(
   return [];
 }
 
-/** Throws if a kept value can't be used as it is. Returns nothing if the values are gone for good. */
+/** Throws if a kept value can't be used as it is. Returns nothing if there is no value to keep. */
 async function keysToKeep(
   context: PlanningContext,
   { path, sources }: RequestedValues,
@@ -231,7 +231,8 @@ async function keysToKeep(
       `${where} already has one half of that key pair`,
       `Choose another name for the key, or ${anotherPath}.`,
     );
-  return kept;
+  // A proposal that keeps no value must create its path, which would fail after the merge.
+  return kept.length === 0 ? undefined : kept;
 }
 
 const anotherPath = 'choose a free path with `--path`';

@@ -1,9 +1,8 @@
 /** Lets a removed or reverted secret or key be requested again, with the values that Vault has kept. */
 
-import { findUnreadKeys } from '../../../changes/holders/unread-keys.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import { formatFullName, formatPlainName } from '../../../core/names/locate.ts';
-import type { KeyName, PlainObjectName, VaultPath } from '../../../core/names/names.ts';
+import type { KeyName, ObjectName, PlainObjectName, VaultPath } from '../../../core/names/names.ts';
 import type { SecretMetadata } from '../../../core/ports/vault.ts';
 import { nameKeys, plural } from '../../../core/text.ts';
 import { LeakedObjects } from '../../../keys/leaks/leaked-objects.ts';
@@ -59,15 +58,24 @@ export type KeptContext = Pick<
   | 'workloads'
 >;
 
-/** Returns the requested keys that a path has, but that its ExternalSecret doesn't pass on. */
+/**
+ * Returns the requested keys that a path has, but that its ExternalSecret doesn't pass on. Threat: a team asks for a
+ * key that another namespace reads from a shared path, and reviewers are told that it was merely kept.
+ */
 export async function findKeptKeys(
-  context: KeptContext,
+  { secretSync, vault, call }: KeptContext,
   { target, path, sources }: RequestedValues,
   existing: readonly KeyName[],
 ): Promise<readonly KeyName[]> {
-  const reader = formatPlainName(target);
-  const stored = storedKeys(sources, existing).map((key) => ({ key, version: 0, reader }));
-  return (await findUnreadKeys(context, path, stored)).map(({ key }) => key);
+  if (!secretSync.readersOf(path).some((each) => formatPlainName(each) === formatPlainName(target)))
+    return [];
+  const isNeighbour = (reader: ObjectName): boolean =>
+    formatPlainName(reader).startsWith(`${target.namespace}/`) && reader.name !== target.name;
+  const kept = storedKeys(sources, existing).map(async (key) => {
+    const effects = await secretSync.predictEffects({ path, keys: [key] }, vault, call);
+    return effects.every(({ reader, state }) => state === 'unchanged' || isNeighbour(reader)) ? [key] : [];
+  });
+  return storedKeys(sources, (await Promise.all(kept)).flat());
 }
 
 /** Half of a key pair can't be kept, because the other half can't be generated for it. */

@@ -27,6 +27,15 @@ describe('a key that its ExternalSecret no longer reads', () => {
     expect(harness.gitHost.did).toEqual([]);
   });
 
+  test('isn’t offered if another namespace reads it', async () => {
+    const harness = openGitHarness();
+    keep(harness, 'media/jellyfin');
+    harness.cluster.add(externalSecret('home/other', ['media/jellyfin#kept']));
+    const text = shownText(await harness.ask('secret new media/jellyfin kept --confirm'));
+    expect(text).toContain('already exists in kv/media/jellyfin');
+    expect(harness.gitHost.did).toEqual([]);
+  });
+
   test('is only offered without --confirm', async () => {
     const harness = openGitHarness();
     keep(harness, 'media/jellyfin');
@@ -63,6 +72,13 @@ describe('a path that has lost its ExternalSecret', () => {
   ])('is taken if its last reader was %s/%s', async (namespace, name) => {
     const harness = await lastReadBy(namespace, name);
     expect(shownText(await harness.ask(line))).toContain('already exists in Vault');
+  });
+
+  test('is taken if it has none of the requested keys', async () => {
+    const harness = await lastReadBy('media', 'jellyseerr');
+    expect(shownText(await harness.ask(`secret new ${path} session-key`))).toContain(
+      'already exists in Vault',
+    );
   });
 
   test('is taken if something reads it', async () => {

@@ -6,6 +6,7 @@
 import { stringify } from 'yaml';
 import type { JsonObject, Manifest } from '../kubernetes/api/kube-object.ts';
 import { seedHomelab } from '../kubernetes/seed.ts';
+import { bootstrapFiles, cloudflareToken, talosRecipient } from './sops-files.ts';
 import type { Rule } from './state.ts';
 
 const repository = 'homelab/cluster';
@@ -65,7 +66,7 @@ interface App {
 }
 
 /** The apps that don't read from Vault: one that has no secret yet, and those needed for certificates. */
-const appsWithoutSecrets = (signer: object): readonly App[] => [
+const appsWithoutSecrets = (signer: object, hasSopsFiles: boolean): readonly App[] => [
   { namespace: 'media', name: 'jellyseerr', manifests: {} },
   {
     namespace: 'network',
@@ -82,6 +83,7 @@ const appsWithoutSecrets = (signer: object): readonly App[] => [
         `${schema}/cert-manager.io/clusterissuer_v1.json`,
         clusterIssuer(signer),
       ),
+      ...(hasSopsFiles && { 'secret.sops.yaml': cloudflareToken }),
     },
   },
 ];
@@ -100,7 +102,7 @@ const sopsOf = (recipient: string): string => `---
 creation_rules:
   - path_regex: talos/.*\\.sops\\.ya?ml
     mac_only_encrypted: true
-    age: ${recipient}
+    age: ${talosRecipient}
   - path_regex: (bootstrap|kubernetes)/.*\\.sops\\.ya?ml
     encrypted_regex: "^(data|stringData)$"
     mac_only_encrypted: true
@@ -156,7 +158,7 @@ export interface GitHostSeed {
 /** The homelab's repository. */
 export const gitHostSeed: GitHostSeed = {
   repository,
-  files: homelabFiles(),
+  files: homelabFiles({ hasSopsFiles: true }),
   bot: { login: 'chatelaine-bot', token: 'github_pat_playground_bot' },
   required: [],
   rules: [{ type: 'update', ruleset_id: 1 }],
@@ -170,6 +172,8 @@ interface HomelabFilesOptions {
   readonly signer?: object;
   /** Whether the cluster has the CloudNativePG CRDs. Default: true. */
   readonly hasDatabases?: boolean;
+  /** Whether it has the SOPS files, which a real Flux couldn't decrypt. Default: false. */
+  readonly hasSopsFiles?: boolean;
 }
 
 /** Every file of the homelab's repository. */
@@ -177,11 +181,15 @@ export function homelabFiles({
   recipient = discardedRecipient,
   signer = letsEncrypt,
   hasDatabases = true,
+  hasSopsFiles = false,
 }: HomelabFilesOptions = {}): Readonly<Record<string, string>> {
   const { objects } = seedHomelab();
   const secrets = objects.filter(({ kind }) => kind === 'ExternalSecret');
   const databases = objects.filter(({ kind }) => kind === 'Cluster' && hasDatabases);
-  const apps = [...secrets.map((secret) => withSecret(secret, databases)), ...appsWithoutSecrets(signer)];
+  const apps = [
+    ...secrets.map((secret) => withSecret(secret, databases)),
+    ...appsWithoutSecrets(signer, hasSopsFiles),
+  ];
   return {
     'README.md': '# Homelab\n\nThe cluster, as Flux runs it.\n',
     '.sops.yaml': sopsOf(recipient),
@@ -190,6 +198,7 @@ export function homelabFiles({
       clusterApps,
     ),
     ...filesOfApps(apps),
+    ...(hasSopsFiles && bootstrapFiles),
   };
 }
 

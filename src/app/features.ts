@@ -3,6 +3,7 @@
 import type { Namespace } from '../core/names/names.ts';
 import { accessFeature } from '../features/access/feature.ts';
 import { alertsFeature } from '../features/alerts/feature.ts';
+import { bootstrapSecretsFeature } from '../features/bootstrap-secrets/feature.ts';
 import { certificatesFeature } from '../features/certificates/feature.ts';
 import type { Feature } from '../features/feature.ts';
 import { firstValuesFeature } from '../features/first-values/feature.ts';
@@ -16,6 +17,7 @@ import { unreadPathsFeature } from '../features/unread-paths/feature.ts';
 export const features: readonly Feature[] = [
   accessFeature,
   alertsFeature,
+  bootstrapSecretsFeature,
   certificatesFeature,
   firstValuesFeature,
   initFeature,

@@ -3,6 +3,7 @@
 import { botCommand } from './cards/bot-command.ts';
 import type { Card } from './cards/card.ts';
 import { shell } from './cards/shell-command.ts';
+import { ageKeyRunbook } from './formats/sops/summary.ts';
 import type { Actor } from './names/names.ts';
 import { isRandomMixedCase, isVendorToken } from './value-shapes.ts';
 
@@ -38,15 +39,7 @@ export function ageKeyRefusal(): Card {
     title: 'That looks like an age private key. Chatelaine didn’t use, store or log it',
     lines: [
       'Treat the key as exposed, and delete it from where you typed it. Anyone who has this key can decrypt your SOPS files, including old versions in Git history.',
-      [
-        'Generate a new key (',
-        { code: 'age-keygen' },
-        ', or ',
-        botCommand('secret new', { target: 'NAME', kind: 'age' }),
-        '), re-encrypt the files with ',
-        { code: 'sops updatekeys FILE' },
-        ', then change the secrets in those files.',
-      ],
+      `To replace the key and the secrets in those files, follow ${ageKeyRunbook}.`,
       'Chatelaine never needs a private key. It encrypts files with public keys.',
     ],
   };

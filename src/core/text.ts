@@ -97,3 +97,9 @@ export function truncate(text: string, maxLength: number): string {
   const characters = Array.from(text);
   return characters.length > maxLength ? `${characters.slice(0, maxLength - 1).join('')}…` : text;
 }
+
+/** Returns `a, b and 3 more`. */
+export function listUpTo(names: readonly string[], max: number): string {
+  const more = names.length - max;
+  return `${names.slice(0, max).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}

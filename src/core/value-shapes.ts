@@ -87,6 +87,8 @@ function isWord(piece: string): boolean {
  * many apps issue such API keys, and few hashes that people cite have that length.
  */
 function hasRandomRun(word: string): boolean {
+  // An age recipient is a public key, and is how a leaked age key is named.
+  if (/^age1[02-9ac-hj-np-z]{58}$/.test(word)) return false;
   return (word.match(/[a-z\d]{20,}|[A-Z\d]{20,}/g) ?? []).some((run) =>
     /^[\da-f]+$/i.test(run) ? run.length === 32 && /\d/.test(run) : (run.match(/\d+/g) ?? []).length >= 4,
   );

@@ -356,7 +356,7 @@ export interface References {
 
 /** The input for a pull request's description. No field can hold a secret value. */
 export interface ProposalFacts {
-  readonly change: 'new' | 'add' | 'adopt' | 'overlap' | 'remove';
+  readonly change: 'new' | 'add' | 'adopt' | 'overlap' | 'remove' | 'edit';
   /** Absent if the configuration lists no clusters. */
   readonly cluster?: ClusterName | undefined;
   readonly target: PlainObjectName;

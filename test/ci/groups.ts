@@ -120,10 +120,17 @@ export const groups: Readonly<Record<string, Group>> = {
   git: {
     changes: ['{src/adapters/clients/{git,sops},playground/git-host}/**'],
     tests: [
-      'real/{branch-protection,forge*,gitops,new-secret,sops}',
+      'real/{branch-protection,forge*,gitops,new-secret,sops*}',
       'scenarios/{contract/forge,playground/git-host}/*',
       'unit/adapters/clients/{git,sops}/**',
     ],
+  },
+  'bootstrap secrets': {
+    changes: [
+      'src/{core/formats/sops,features/{bootstrap-secrets,pull-requests/encrypted},workflows/bootstrap}/**',
+      'docs/runbooks/age-key.md',
+    ],
+    tests: ['real/{age-key-runbook,changed-secret,sops*}'],
   },
   deployers: {
     changes: ['{src/adapters/{argo-cd,deployers,flux},playground/kubernetes/{argo-cd,flux}}/**'],

@@ -98,6 +98,7 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   },
   'kubectl get kustomizations,gitrepositories -A': {},
   'kubectl get --raw /readyz': {},
+  'kubectl -n ${} rollout restart ${}/${}': { fill: [['chatelaine', 'deployment', 'chatelaine']] },
   'kubectl annotate helmrelease ${} ${} --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)"': {
     fill: [['app', '-n default']],
   },
@@ -162,10 +163,9 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'bao operator rotate-keys': { typed: ['$SHARE_0'] },
   'vault operator rekey': { runBy: 'test/real/vault-releases.test.ts' },
 
-  'age-keygen': {},
   'openssl rand -hex 32': {},
-  'sops updatekeys FILE': { instead: { FILE: 'secret.sops.yaml' }, typed: ['y'] },
-  'sops rotate -i FILE': { instead: { FILE: 'secret.sops.yaml' } },
+  'sops rotate -i ${}': { fill: [['secret.sops.yaml']] },
+  'git grep -lF ${}': { fill: [['creation_rules']] },
   'sops decrypt ${} | kubectl apply --server-side -f -': { fill: [['secret.sops.yaml']] },
   // talhelper isn't among the real programs: it prints YAML.
   'talhelper gensecret | sops encrypt --filename-override ${} /dev/stdin > ${}': {

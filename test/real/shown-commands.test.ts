@@ -27,7 +27,7 @@ beforeAll(async () => {
   const { folder, vault } = cluster();
   const programs = join(folder, 'programs');
   await mkdir(programs);
-  for (const name of ['helm', 'kubectl', 'bao', 'sops', 'age-keygen'])
+  for (const name of ['helm', 'kubectl', 'bao', 'sops'])
     await symlink(await programPath(name), join(programs, name));
   Object.assign(env, {
     PATH: `${programs}:${process.env['PATH']}`,
@@ -104,13 +104,12 @@ bao kv put -mount=kv -cas=0 media/app key=value
 bao kv delete -mount=kv media/app
 `;
 
-/** A file that is encrypted for one key, next to a rule that lists two. */
 async function prepareSops(folder: string): Promise<void> {
-  const [first, second] = [await makeAgeKey(), await makeAgeKey()];
+  const first = await makeAgeKey();
   env['SOPS_AGE_KEY'] = first.identity;
   env['SOPS_FOLDER'] = join(folder, 'sops');
   await mkdir(env['SOPS_FOLDER']);
-  const rules = `creation_rules:\n  - age: ${first.recipient},${second.recipient}\n`;
+  const rules = `creation_rules:\n  - age: ${first.recipient}\n`;
   await writeFile(join(env['SOPS_FOLDER'], '.sops.yaml'), rules);
   const secret = 'apiVersion: v1\nkind: Secret\nmetadata: {name: a}\nstringData: {key: value}\n';
   const text = await encrypt(folder, first.recipient, secret);

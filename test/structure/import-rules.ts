@@ -123,11 +123,12 @@ const siblings: Readonly<Record<string, readonly string[]>> = {
   'src/changes/orphans': [],
   'src/changes/delivery': ['src/changes/verdict', 'src/changes/orphans'],
 
+  'src/workflows/bootstrap': [],
   'src/workflows/freeze': [],
   'src/workflows/health': [],
   'src/workflows/new-values': [],
   'src/workflows/lost-data': ['src/workflows/health'],
-  'src/workflows/proposals': ['src/workflows/freeze'],
+  'src/workflows/proposals': ['src/workflows/bootstrap', 'src/workflows/freeze'],
   'src/workflows/review': ['src/workflows/freeze', 'src/workflows/proposals'],
   'src/workflows/gate': ['src/workflows/lost-data', 'src/workflows/proposals'],
   'src/workflows/todo': [
@@ -139,6 +140,7 @@ const siblings: Readonly<Record<string, readonly string[]>> = {
     'src/workflows/rotation/leaks/',
   ],
   'src/workflows/rotation': [
+    'src/workflows/bootstrap',
     'src/workflows/gate',
     'src/workflows/lost-data',
     'src/workflows/freeze',

@@ -38,7 +38,8 @@ export function showsShellProgram({ parsed }: Source): boolean {
 export const shellProgramExceptions: Readonly<Record<string, string>> = {
   'src/adapters/account/excess-permissions.ts': 'It searches a list of role bindings, and handles no value.',
   'src/adapters/account/reinstall.ts': 'It applies the chart’s manifests, and writes no value to Vault.',
-  'src/features/pull-requests/apply/cards.ts': 'A SOPS file goes to the cluster, and not to Vault.',
+  'src/features/pull-requests/edit-cards.ts': 'The value goes into a SOPS file, and not to Vault.',
+  'src/features/pull-requests/encrypted/steps.ts': 'A SOPS file goes to the cluster, and not to Vault.',
   'src/features/pull-requests/plan/collisions.ts': 'The output of talhelper goes to SOPS, and not to Vault.',
   'src/features/init/cluster/next-steps.ts':
     'Only `init` prints it. A token goes from one cluster to another.',

@@ -38,6 +38,7 @@ export const searchText = {
     'src/core/cards/shell-command.ts': 1,
   },
   'only change how a text is shown': {
+    'src/interfaces/slack/render/table.ts': 1,
     'src/features/init/interview/prompt.ts': 1,
     'src/features/pull-requests/edit-cards.ts': 1,
     'src/interfaces/slack/answer/button.ts': 1,
@@ -62,6 +63,7 @@ export const inspectOutput = {
     'src/features/pull-requests/watch/phases/editing.ts': 1,
   },
   'only change how a text is shown': {
+    'src/interfaces/slack/render/table.ts': 1,
     'commands/secret/status/delivery.ts': 1,
     'commands/vault/doctor/cards.ts': 1,
     'src/interfaces/slack/forms/build.ts': 1,

@@ -191,6 +191,12 @@ export class FakeGitHost implements GitHost {
       .toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
+  async listFiles(at: CommitId) {
+    this.#failing('listFiles');
+    const files = this.#state.git.entries(at).filter(({ type }) => type === 'file');
+    return files.map(({ path, sha }) => ({ path, blob: sha }));
+  }
+
   async isDescendant({ ancestor, of }: Ancestry) {
     return this.#state.git.isAncestor(ancestor, of);
   }

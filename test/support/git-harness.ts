@@ -10,6 +10,7 @@ import type { Random } from '../../src/core/secret-value.ts';
 import type { Role } from '../../src/engine/leader-election.ts';
 import type { Grant } from '../../src/engine/permissions/permissions.ts';
 import { ProposalWatch } from '../../src/features/pull-requests/watch/watch.ts';
+import { SopsFiles } from '../../src/workflows/bootstrap/files.ts';
 import { createDataChecks } from '../../src/workflows/lost-data/hold.ts';
 import { deletedPathRecords } from '../../src/workflows/proposals/deleted-paths.ts';
 import { type Proposals, proposalRecords } from '../../src/workflows/proposals/proposal.ts';
@@ -163,6 +164,7 @@ export function openGitHarness(options: GitHarnessOptions = {}): GitHarness {
         inView: () => services,
         manifests: manifests(),
         encrypter: createEncrypter({ random: randomBytes, clock: systemClock }),
+        sopsFiles: new SopsFiles(),
         proposals: kept.proposals,
         deletedPaths: deletedPathRecords(records),
         graceDays: options.graceDays ?? 30,

@@ -11,6 +11,7 @@ import type { LeakScope } from '../../../src/workflows/rotation/leaks/keys.ts';
 import { showAllWork } from '../../../src/workflows/todo/cards.ts';
 import { assertNotFrozen } from './freeze.ts';
 import { findLatestReport, findUnconfirmedLeaks } from './reported.ts';
+import { checkReplacedFiles } from './sops-files.ts';
 
 const ways = {
   replaced: {
@@ -62,12 +63,15 @@ export async function closeLeaks(
     context,
     leaks.flatMap(({ touched }) => touched),
   );
+  const objects = way === 'replaced' ? leaks.flatMap(({ object }) => object ?? []) : [];
+  const remarks = await checkReplacedFiles(context, objects);
   const values = count(leaks.length, 'leaked secret');
   const lines = [
     ...leaks
       .slice(0, maxListed)
       .map(({ what, reportedAt }) => [`• ${what}, reported `, { time: reportedAt }]),
     ...(leaks.length > maxListed ? [`… and ${leaks.length - maxListed} more.`] : []),
+    ...remarks,
   ];
   const plan = leaks.map(({ step, reportedAt }) => ({ ...step, settings: { [way]: reportedAt } }));
   if (confirm !== true) {

@@ -1,11 +1,11 @@
 /** Finds out whether a freeze covers a leaked value. */
 
 import { attempt } from '../../../src/core/async/interruption.ts';
-import { formatObjectName, namespaceOf, type ObjectName } from '../../../src/core/names/names.ts';
+import { formatObjectName, type ObjectName } from '../../../src/core/names/names.ts';
 import { credentialsPath } from '../../../src/core/ports/vault.ts';
 import type { View } from '../../../src/engine/operation.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
-import type { LeakedPathRecord } from '../../../src/keys/leaks/leaked-objects.ts';
+import { type LeakedPathRecord, namespaceOfLeak } from '../../../src/keys/leaks/leaked-objects.ts';
 import { frozenError } from '../../../src/workflows/freeze/frozen-error.ts';
 import { findBlockingFreeze } from '../../../src/workflows/freeze/state.ts';
 import { touchedInClusters } from '../../../src/workflows/freeze/touched-clusters.ts';
@@ -19,8 +19,8 @@ export function namesOfPath(view: View, path: string, readers: readonly ObjectNa
   );
 }
 
-export function namesOfObject({ target }: { readonly target: string }): readonly string[] {
-  return [namespaceOf(target), target];
+export function namesOfObject(leak: Parameters<typeof namespaceOfLeak>[0]): readonly string[] {
+  return [namespaceOfLeak(leak), leak.target];
 }
 
 export function namesOfOrphan(

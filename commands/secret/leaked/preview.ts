@@ -5,6 +5,7 @@ import { formatWorkload } from '../../../src/changes/delivery/state.ts';
 import { isOlderThanEdit } from '../../../src/changes/holders/older-pods.ts';
 import { describeHolder } from '../../../src/changes/verdict/inventory-cards.ts';
 import { type Card, capitalise, type Text } from '../../../src/core/cards/card.ts';
+import { ageKeyRunbook } from '../../../src/core/formats/sops/summary.ts';
 import { originLinks } from '../../../src/core/products/replacement.ts';
 import { count } from '../../../src/core/text.ts';
 import { uniqueBy } from '../../../src/core/unique-by.ts';
@@ -151,6 +152,8 @@ const tasksByCause: Readonly<Record<ManualCause, string>> = {
   deleted: 'put its deleted keys back in Vault, then replace them',
   'dynamic-role': 'get new ones, and revoke the old lease',
   certificate: 'renew it with a new key',
+  'sops-file': 'revoke the old value, and replace it in its SOPS file',
+  'age-key': `follow ${ageKeyRunbook}`,
   'in-vault': 'handle it directly in Vault',
   'unsupported-path': 'replace it directly in Vault, because Chatelaine doesn’t accept the name of its path',
   replaced: 'already has a new value, so check its status',

@@ -1,6 +1,6 @@
 /** Previews a leak. Once the user has confirmed, records it and starts the rotations. */
 
-import type { CommandReply } from '../../../src/core/cards/card.ts';
+import { asking, type CommandReply } from '../../../src/core/cards/card.ts';
 import { start } from '../../../src/engine/start.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import { stepsOfWork } from '../../../src/interfaces/dispatcher/plan/steps.ts';
@@ -17,6 +17,7 @@ import {
 import { isPartlyFrozen } from './freeze.ts';
 import { leakPreviewCard } from './preview.ts';
 import { onlyRecords, recordOnly } from './record-only.ts';
+import { recipientQuestion } from './sops-files.ts';
 import { findSources, noteSource, reportAtSources } from './sources.ts';
 
 export async function reportLeak(
@@ -26,6 +27,9 @@ export async function reportLeak(
   const scopes = await withEveryReading(context, request);
   const { plan, before, outline } = await planTypedBatch(context, { ...request, scopes, isLeak: true });
   if (onlyRecords(context)) return recordOnly(context, plan);
+  const { keys: key, ...flags } = request;
+  const question = recipientQuestion(plan, { ...flags, key });
+  if (question !== undefined) return asking(question);
   const { state } = plan;
   const planned = { kind: batchType.kind, state, ...outline };
   const isFrozen = await isPartlyFrozen(context, plan);

@@ -25,6 +25,7 @@ import {
   type LeakedObject,
   LeakedObjects,
   type LeakedPathRecord,
+  namespaceOfLeak,
 } from '../../../src/keys/leaks/leaked-objects.ts';
 import { leakedPathsOf, type OrphanedPath } from '../../../src/keys/leaks/leaked-paths.ts';
 import { findLeftoverReport } from '../../../src/keys/leaks/path-record.ts';
@@ -54,6 +55,8 @@ export interface ReportedLeak {
   /** The names that a freeze may cover. */
   readonly touched: readonly string[];
   readonly step: PlanStep;
+  /** Set unless the leak is stored in Vault. */
+  readonly object?: LeakedObject;
   close(): Promise<void>;
 }
 
@@ -68,9 +71,9 @@ export async function findUnconfirmedLeaks(
   return inScope
     .filter((leak) => leak.kind !== 'static-role' || roles.includes(leak))
     .filter(({ role, keys: reported }) => isAmong(keys, role) || reported?.every((key) => isAmong(keys, key)))
-    .filter(({ target, path }) =>
+    .filter((leak) =>
       mountViews(context.fleet).some(({ permissions }) =>
-        permissions.allows(context.actor, 'rotate', { namespace: namespaceOf(target), path }),
+        permissions.allows(context.actor, 'rotate', { namespace: namespaceOfLeak(leak), path: leak.path }),
       ),
     )
     .map((leak) => objectLeak(context, leak, namesOfObject(leak)));
@@ -219,6 +222,7 @@ function objectLeak(
     what,
     reportedAt: leak.reportedAt,
     touched,
+    object: leak,
     step: { action: 'save-record', name: what },
     close: () => new LeakedObjects(records).remove(leak, closeByPerson(actor), call),
   };

@@ -53,6 +53,7 @@ export function listFacts(listing: Listing): ResultFacts {
       name: formatObjectName(each),
       reason: each.reason,
     })),
+    ...otherFacts(listing),
     ...(request.overdue === true && {
       overdue: overdueIn(listing).map(({ path, key, days, last, due }) => ({
         path,
@@ -63,6 +64,14 @@ export function listFacts(listing: Listing): ResultFacts {
       })),
     }),
   };
+}
+
+function otherFacts({ others }: Listing): ResultFacts {
+  const unlisted = others.filter(({ gaps }) => gaps.length > 0).map(({ source }) => source);
+  return Object.assign(
+    unlisted.length === 0 ? {} : { unlisted },
+    ...others.map((each) => each.facts()),
+  ) as ResultFacts;
 }
 
 /** Lists the keys of the shown secrets. With filters, only the keys because of which a secret is shown. */

@@ -34,6 +34,7 @@ import {
   sortBy,
   workOf,
 } from './entries.ts';
+import { type OtherSecrets, startListingOthers } from './others.ts';
 import { type ListSources, listSources } from './sources.ts';
 import { readSyncs, type Syncs } from './syncs.ts';
 
@@ -60,6 +61,8 @@ export interface Listing extends ListSources {
   readonly shown: readonly Entry[];
   /** The open work of the shown secrets, and the work that belongs to none. Its steps may be deferred. */
   readonly work: readonly WorkItem[];
+  /** Empty if the request has a filter, because those are about Vault and External Secrets. */
+  readonly others: readonly OtherSecrets[];
 }
 
 /** In Slack, a longer list waits only briefly for the dates that aren't cached, unless they select or order its rows. */
@@ -71,6 +74,8 @@ export async function readListing(context: CommandContext, request: ListRequest)
   const sources = listSources(context, request.namespace);
   const filters = activeFilters(request);
   const isOnlyFailing = request.failing === true;
+  const listOthers =
+    filters.length > 0 || isOnlyFailing ? async () => [] : startListingOthers(context, sources);
   // A question about dates doesn't depend on pods, and reports an outage of Vault as unreadable paths.
   const isAboutApps = filters.length === 0 || isOnlyFailing;
   const [syncs, ...surveyed] = await Promise.all([
@@ -111,7 +116,21 @@ export async function readListing(context: CommandContext, request: ListRequest)
     catalogs,
     sources.all.filter(({ ready }) => ready.status === 'True'),
   );
-  return { ...sources, request, now, syncs, outages, failing, catalogs, coverage, entries, shown, work };
+  const others = await listOthers();
+  return {
+    ...sources,
+    request,
+    now,
+    syncs,
+    outages,
+    failing,
+    catalogs,
+    coverage,
+    entries,
+    shown,
+    work,
+    others,
+  };
 }
 
 /** Keeps the secrets that may be failing, so that Vault isn't asked about the others. */
@@ -147,7 +166,7 @@ async function readFromCaches(
   return { ...overview, gaps: [...(context.noSigningKey === undefined ? overview.gaps : []), ...gaps] };
 }
 
-const sortKeys: Readonly<Record<(typeof sortOrders)[number], (entry: Entry) => string | undefined>> = {
+export const sortKeys: Readonly<Record<(typeof sortOrders)[number], (entry: Entry) => string | undefined>> = {
   age: (entry) => oldestKey(entry)?.changedAt,
   due(entry) {
     const key = nextKey(entry);

@@ -213,7 +213,7 @@ export const newSecret = defineCommand({
   details: [
     'By default, the pull request adds an ExternalSecret, or adds keys to an existing ExternalSecret. After the pull request is approved and merged, Chatelaine generates the values and writes them to Vault. To enter your own values instead, use --kind typed.',
     'If the ExternalSecret is already in the cluster and lacks values, give only its name. Chatelaine then shows what is missing, and provides it without a pull request.',
-    'To add a cert-manager Certificate, specify its names with --dns. To add a SOPS-encrypted file, use --category bootstrap. To edit an existing encrypted file, use the sops CLI instead.',
+    'To add a cert-manager Certificate, specify its names with --dns. To add a SOPS-encrypted file, use --category bootstrap. To replace a value in an existing one, use rotate or set.',
   ],
   guide: 'creating-secrets.md',
   examples: [

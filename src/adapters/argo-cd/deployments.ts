@@ -71,6 +71,7 @@ export function argoDeployments(argo: ArgoObjects, local: LocalObjects = localOb
     applierOf: (object, branch) => findApplier(applications, object, branch),
     // Argo CD finds its credentials by label, so no Application names a Secret.
     usersOfSecret: () => [],
+    decryptionSecrets: () => [],
     appliedSecrets: () =>
       applications.flatMap((each) =>
         each.resources

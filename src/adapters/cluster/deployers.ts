@@ -67,6 +67,7 @@ export function combineDeployments(candidates: readonly (Deployments | undefined
     followedBranch: (url) => first((each) => each.followedBranch(url)),
     applierOf: (object, branch) => firstApplier(all.flatMap((each) => each.applierOf(object, branch) ?? [])),
     usersOfSecret: (secret, which) => all.flatMap((each) => each.usersOfSecret(secret, which)),
+    decryptionSecrets: () => all.flatMap((each) => each.decryptionSecrets()),
     appliedSecrets: () => all.flatMap((each) => each.appliedSecrets()),
   };
 }

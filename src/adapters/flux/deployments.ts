@@ -50,6 +50,12 @@ export function fluxDeployments(status: FluxStatus): Deployments {
     },
     applierOf: (object, branch) => findApplier(flux, object, branch),
     usersOfSecret: (secret, which = 'all') => usersOfSecret(flux, secret, which),
+    decryptionSecrets: () =>
+      flux.kustomizations.flatMap(({ namespace, name, decryption }) =>
+        decryption?.secret
+          ? { secret: { namespace, name: decryption.secret }, unit: { namespace, name } }
+          : [],
+      ),
     appliedSecrets: () =>
       flux.kustomizations.flatMap((each) =>
         each.inventory

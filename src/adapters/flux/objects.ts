@@ -25,7 +25,7 @@ export interface Kustomization extends PlainObjectName {
    */
   readonly variables?: Readonly<Record<string, string>>;
   /** How it decrypts files. Absent if it can't. */
-  readonly decryption?: { readonly provider: string };
+  readonly decryption?: { readonly provider: string; readonly secret?: ResourceName | undefined };
   /**
    * The Secrets in its namespace that it needs for decryption, for variable substitution, or to reach another
    * cluster.
@@ -131,7 +131,10 @@ export function readKustomization(object: unknown): Kustomization | undefined {
     ...omitNullish({
       targetNamespace: spec.targetNamespace,
       serviceAccount: spec.serviceAccountName,
-      decryption: spec.decryption ? { provider: spec.decryption.provider } : undefined,
+      decryption: spec.decryption && {
+        provider: spec.decryption.provider,
+        secret: ResourceName.safeParse(spec.decryption.secretRef?.name).data,
+      },
       variables: variablesOf(spec.postBuild),
     }),
     ...statusOf(status, kind),

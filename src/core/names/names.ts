@@ -188,6 +188,9 @@ export function namespaceOf(name: string): QualifiedNamespace {
   return QualifiedNamespace.parse(name.split('/')[0]);
 }
 
+/** Stands for the namespace of something that has none, or several. Only a grant for every namespace matches it. */
+export const everyNamespace = '*' as Namespace;
+
 /**
  * Normalises a typed name, so that `Jellyfin`, `media/jellyfin/` and a name in backticks are accepted.
  * Threat: some letters of other alphabets become ASCII when lowercased, so only ASCII letters are changed.

@@ -80,6 +80,8 @@ export interface Deployments {
   usersOfSecret(secret: ObjectName, which?: 'all' | 'working'): readonly string[];
   /** Lists the Secrets that the deployer applies from its sources, such as those in SOPS files. */
   appliedSecrets(): readonly AppliedSecret[];
+  /** Lists the Secrets that have the keys for SOPS files, once for each unit that decrypts with one. */
+  decryptionSecrets(): readonly { readonly secret: PlainObjectName; readonly unit: UnitName }[];
 }
 
 export interface UnitContents {

@@ -19,11 +19,41 @@ export interface Encrypter {
   /**
    * Returns the text of a `*.sops.yaml` file that holds the Secret, encrypted according to the rule. The text differs
    * each time. Throws sops-left-clear if the rule would leave a value unencrypted, and age-key-exposed if a label or
-   * the Secret's type contains a private key. The Secret's values are allowed to be private keys, because an age key
-   * for the cluster is a secret like any other.
+   * the Secret's type contains a private key.
    */
   encryptSecret(secret: PlainSecret, rule: EncryptionRule): Promise<string>;
+
+  /** Says why `replaceValues` can't replace these keys in an encrypted file. Undefined if it can. */
+  findObstacle(
+    text: string,
+    keys: readonly string[],
+    rule: Pick<EncryptionRule, 'recipients'>,
+  ): EditObstacle | undefined;
+
+  /**
+   * Returns the file's text with new values and a new data key. Nothing else in it changes. Call `findObstacle` first.
+   * Throws sops-document if a value is empty, or if Flux would corrupt it.
+   */
+  replaceValues(text: string, replacement: ReplacedValues, rule: EncryptionRule): Promise<string>;
 }
+
+export interface ReplacedValues {
+  readonly values: SecretValues;
+  /** Whether Flux substitutes variables in the file, which it does after decrypting it. */
+  readonly substituted: boolean;
+}
+
+/** Why only someone who can decrypt a file can change it. */
+export const editObstacles = [
+  'other-values',
+  'encrypted-comments',
+  'other-keys',
+  'key-groups',
+  'recipients-differ',
+  'format',
+] as const;
+
+export type EditObstacle = (typeof editObstacles)[number];
 
 /** The repository's `.sops.yaml`. */
 export interface SopsRules {

@@ -3,6 +3,7 @@
 import type { Call } from '../async/call.ts';
 import type { BranchName, RepoPath, RepositoryName } from '../names/git.ts';
 import type { CommitId } from '../names/names.ts';
+import type { GitBranch } from './deployer.ts';
 
 /** Forgejo counts as `gitea`. */
 export const gitHostKinds = ['github', 'gitea'] as const;
@@ -40,6 +41,8 @@ export interface GitHost {
   readFile(path: RepoPath, at: CommitId, call: Call, size?: 'large'): Promise<string | undefined>;
   /** A directory's entries at a commit, sorted by name; undefined if the directory doesn't exist. `''` is the root. */
   listFolder(path: RepoPath | '', at: CommitId, call: Call): Promise<readonly FolderEntry[] | undefined>;
+  /** Every file of a commit, with the ID of its contents. Undefined if the repository is too large to list. */
+  listFiles(at: CommitId, call: Call): Promise<readonly ListedFile[] | undefined>;
   /**
    * Whether a commit contains another; every commit contains itself. False for a commit that the host doesn't
    * know. A squash or a rebase creates new commits, so check a proposal's `mergeCommit`, not its `head`.
@@ -145,6 +148,16 @@ export interface RepositoryInfo {
 export interface FolderEntry {
   readonly name: string;
   readonly kind: 'file' | 'folder' | 'other';
+}
+
+export interface ListedFile {
+  readonly path: string;
+  readonly blob: string;
+}
+
+export async function baseBranch(host: GitHost, call: Call): Promise<GitBranch> {
+  const { url, defaultBranch = host.base } = await host.info(call);
+  return { url, branch: host.base, isDefault: defaultBranch === host.base };
 }
 
 export interface Ancestry {

@@ -5,6 +5,7 @@ import { defaultSecretPath, fillSecretPath } from '../../core/names/path-templat
 import { defaultView, type ViewName } from '../../core/ports/fleet.ts';
 import { gitopsOf, layoutOf } from '../../setup/config/fleet-layout.ts';
 import type { Configuration } from '../../setup/config/schema/schema.ts';
+import { SopsFiles } from '../../workflows/bootstrap/files.ts';
 import { deletedPathRecords } from '../../workflows/proposals/deleted-paths.ts';
 import { proposalRecords } from '../../workflows/proposals/proposal.ts';
 import type { ManifestServices, ProposalServices } from '../../workflows/proposals/services.ts';
@@ -25,6 +26,7 @@ export function createProposalServices(source: ServiceSource): ProposalServices 
   const fleet = layoutOf(configuration);
   const shared = {
     encrypter,
+    sopsFiles: new SopsFiles(),
     proposals: proposalRecords(records),
     deletedPaths: deletedPathRecords(records),
     people: new Map(Object.entries(people)),

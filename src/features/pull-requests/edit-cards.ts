@@ -1,7 +1,8 @@
 /** The cards of a proposal in which a person edits an encrypted file. */
 
-import type { Card } from '../../core/cards/card.ts';
-import type { ProposalProgress, ProposalRecord } from '../../workflows/proposals/proposal.ts';
+import type { Card, Text } from '../../core/cards/card.ts';
+import { notesAfterMerge } from '../../repository/notes.ts';
+import type { ManualEdit, ProposalProgress, ProposalRecord } from '../../workflows/proposals/proposal.ts';
 import { describeProposed, describeUndone, proposalCard } from './cards.ts';
 
 type EditDetails = Pick<ProposalRecord, 'branch' | 'edit' | 'progress' | 'object'>;
@@ -23,8 +24,7 @@ export function editCard(record: EditDetails, { expires, isPushed = false, probl
     title: `${describeProposed(progress)}: ${isPushed ? 'open the pull request' : 'waiting for someone to edit the file'}`,
     lines: [
       ...(problem === undefined ? [] : [problem]),
-      'Someone who can decrypt the file must make this change:',
-      ...editCommands(record).map((code) => [{ code }]),
+      ...editLines(record),
       [
         'Then open the pull request.',
         ...(expires === undefined ? [] : [' This request expires ', { time: expires }, '.']),
@@ -38,24 +38,61 @@ export function editCard(record: EditDetails, { expires, isPushed = false, probl
   return { ...card, links };
 }
 
+function editLines(record: EditDetails): readonly Text[] {
+  const { cause, values } = record.edit ?? {};
+  return [
+    ...(cause === undefined ? [] : [`Chatelaine can’t replace this itself, because ${causes[cause]}.`]),
+    'Someone who can decrypt the file must make this change:',
+    ...editCommands(record).map((code) => [{ code }]),
+    ...(values === undefined ? [] : [valueAdvice(record.object.path)]),
+  ];
+}
+
 /**
  * Returns the shell commands with which a person edits the file. They are rebuilt for each card and never stored,
- * because anyone with a signing key could forge stored commands. The branch and file names in them can't contain
+ * because anyone with a signing key could forge stored commands. The branch, file and key names in them can't contain
  * shell metacharacters.
  */
 function editCommands({ branch, edit, object, progress }: EditDetails): readonly string[] {
   return [
     `git fetch origin && git switch -c ${branch} origin/${edit?.base ?? 'main'}`,
-    `sops edit ${object.path}`,
+    ...(edit?.renewsDataKey ? [`sops rotate -i ${object.path}`] : []),
+    ...(edit?.values?.map((each) => setCommand(object.path, each)) ?? [`sops edit ${object.path}`]),
     `git commit -m '${describeProposed(progress).replace(/[“”]/g, '')}' ${object.path} && git push -u origin ${branch}`,
   ];
 }
 
-/** The final card if no pull request was opened in time. Warnings about exposed values are repeated. */
-export function notPushedCard(progress: ProposalProgress): Card {
+/** `sops set` takes JSON, in which a bare token is invalid and digits would be a number. */
+function setCommand(path: string, { key, section }: NonNullable<ManualEdit['values']>[number]): string {
+  const encode = section === 'data' ? '@base64' : '.';
+  return `printf '${key}: '; IFS= read -rs V; printf %s "$V" | jq -Rs ${encode} | sops set --value-stdin ${path} '["${section}"]["${key}"]'; unset V`;
+}
+
+function valueAdvice(path: string): Text {
+  return [
+    'Run one line at a time. The prompt keeps the value out of your history, but only takes one line. For a longer value, use ',
+    { code: `sops edit ${path}` },
+    ' instead.',
+  ];
+}
+
+const causes: Readonly<Record<NonNullable<ManualEdit['cause']>, string>> = {
+  'other-values': 'the file has other encrypted values',
+  'encrypted-comments': 'the file has encrypted comments',
+  'other-keys': 'the file is also encrypted for a key that isn’t an age key',
+  'key-groups': 'the file has key groups',
+  'recipients-differ': 'the file’s recipients aren’t those of a rule in .sops.yaml that it can use',
+  format: 'it doesn’t support the file’s format or YAML features',
+  'no-page': 'it has no one-time page on which you could enter the value',
+};
+
+/** The final card if no pull request was opened in time, or none should be. Warnings about exposed values are repeated. */
+export function notPushedCard(progress: ProposalProgress, problem?: string): Card {
   return proposalCard(progress, {
-    state: progress.notes.length === 0 ? 'info' : 'warning',
+    state: problem === undefined && notesAfterMerge(progress).length === 0 ? 'info' : 'warning',
     title: describeUndone(progress),
-    lines: ['No pull request was opened in time. Run the command again if you still need this change.'],
+    lines: [
+      problem ?? 'No pull request was opened in time. Run the command again if you still need this change.',
+    ],
   });
 }

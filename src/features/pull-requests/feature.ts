@@ -1,4 +1,4 @@
-/** Pull requests for new and removed secrets, until they are live. */
+/** Pull requests for new and removed secrets and for encrypted files, until they are live. */
 
 import { gitopsOf } from '../../setup/config/fleet-layout.ts';
 import type { Feature } from '../feature.ts';
@@ -6,6 +6,8 @@ import { unreadPathsFeature } from '../unread-paths/feature.ts';
 import { applyOperation } from './apply/apply.ts';
 import { createManifestServices, createProposalServices } from './create-services.ts';
 import { pathConventionCheck } from './doctor.ts';
+import { replaceBootstrapSecret, replacementHandler, replacementKind } from './encrypted/command.ts';
+import { replaceOperation } from './encrypted/operation.ts';
 import { approval } from './guard.ts';
 import { pullRequestTasks } from './home-tasks.ts';
 import { proposeSecret } from './new-command/handler.ts';
@@ -20,8 +22,12 @@ export const pullRequestsFeature: Feature = {
     gitops: createProposalServices(source),
     manifestServices: (view) => createManifestServices(source.configuration, source.clusterOf, view),
   }),
-  operations: (sources) => [proposeOperation(sources.gitops), applyOperation(sources)],
-  valueHandlers: { new: bootstrapValueHandler },
+  operations: (sources) => [
+    proposeOperation(sources.gitops),
+    applyOperation(sources),
+    replaceOperation(sources.gitops),
+  ],
+  valueHandlers: { new: bootstrapValueHandler, [replacementKind]: replacementHandler },
   guards: { approval },
   tasks: pullRequestWatchers,
   homeSections: [pullRequestTasks],
@@ -29,5 +35,5 @@ export const pullRequestsFeature: Feature = {
     gitHost && ownCluster
       ? [pathConventionCheck(ownCluster, gitHost, gitopsOf(configuration).secretPath)]
       : [],
-  commandParts: { proposeSecret },
+  commandParts: { proposeSecret, replaceBootstrapSecret },
 };

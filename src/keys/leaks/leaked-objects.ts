@@ -4,7 +4,14 @@ import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import type { Closed } from '../../core/evidence.ts';
-import { KeyName, StoredActor, VaultMount, VaultPath } from '../../core/names/names.ts';
+import {
+  KeyName,
+  namespaceOf,
+  type QualifiedNamespace,
+  StoredActor,
+  VaultMount,
+  VaultPath,
+} from '../../core/names/names.ts';
 import type { StaticRoleStatus } from '../../core/ports/vault.ts';
 import type { RecordKind, RecordStore, Records } from '../../engine/records/records.ts';
 import { type RejectedRecord, rejectedError } from '../../engine/records/rejected.ts';
@@ -16,6 +23,9 @@ const StoredLeak = z.strictObject({
     'dynamic-role',
     'certificate',
     'sops-file',
+    // A SOPS file that is named by its path.
+    'encrypted-file',
+    'age-key',
     'manifest',
     'other-store',
     'kv-path',
@@ -28,7 +38,7 @@ const StoredLeak = z.strictObject({
   ]),
   /** The Certificate, Secret or ExternalSecret, such as `media/web`. It names its cluster if there are several. */
   target: z.string().max(400),
-  /** The part of the target: a dynamic role, a static role's credentials path, a KV path or a hash's key. */
+  /** The part of the target: a dynamic role, a static role's credentials path, a KV path, a hash's key or an age key's recipient. */
   role: z.string().max(400).optional(),
   /** The Vault of a static role or a KV path. Absent for the main Vault. */
   vault: z.string().max(63).optional(),
@@ -46,6 +56,16 @@ const StoredLeak = z.strictObject({
   createdAt: z.string().max(60).optional(),
   /** When Vault had last set a static role's password. Absent if Vault didn't say. */
   lastRotation: z.string().max(60).optional(),
+  /** The namespace that a grant must cover, if the target doesn't start with it. `*` needs a grant for all of them. */
+  namespace: z.string().max(130).optional(),
+  /** The path of a SOPS file. */
+  file: z.string().max(512).optional(),
+  /** What used the file's Secrets at the time of the report. Absent if that was unknown. */
+  workloads: z.array(z.string()).readonly().optional(),
+  /** The hashes of the file's leaked ciphertexts. */
+  ciphertexts: z.array(z.string()).readonly().optional(),
+  /** The files that an age key opened at the time of the report. */
+  opens: z.array(z.string()).readonly().optional(),
   reportedAt: z.iso.datetime(),
   /** The scopes of the report, which also select this object when the report is withdrawn. */
   scopes: z.array(z.string()),
@@ -73,7 +93,17 @@ function isPath(leak: StoredLeak | undefined): leak is LeakedPathRecord {
   return leak?.kind === 'kv-path' && [leak.mount, leak.path, leak.keys].every((each) => each !== undefined);
 }
 
-export type LeakedObjectName = Pick<LeakedObject, 'kind' | 'target' | 'role' | 'vault' | 'path'>;
+export type LeakedObjectName = Pick<
+  LeakedObject,
+  'kind' | 'target' | 'role' | 'vault' | 'path' | 'namespace' | 'file' | 'workloads' | 'ciphertexts' | 'opens'
+>;
+
+export function namespaceOfLeak({
+  namespace,
+  target,
+}: Pick<StoredLeak, 'namespace' | 'target'>): QualifiedNamespace {
+  return (namespace as QualifiedNamespace | undefined) ?? namespaceOf(target);
+}
 
 export type LeakedPathName = Pick<LeakedPathRecord, 'kind' | 'vault' | 'mount' | 'path'>;
 
@@ -107,9 +137,27 @@ export function isSameLeakedObject(one: LeakedObjectName, other: LeakedObjectNam
 /** A report without keys covers them all. Undefined if the earlier one already covers the later one. */
 function joinReports(earlier: StoredLeak, later: LeakedObject): LeakedObject | undefined {
   const { keys: known, reportedAt, scopes } = earlier;
-  if (known === undefined || later.keys?.every((key) => known.includes(key))) return undefined;
-  const keys = later.keys && [...new Set([...known, ...later.keys])];
-  return { ...later, keys, reportedAt, scopes: [...new Set([...scopes, ...later.scopes])] };
+  const keys = known && later.keys && union(known, later.keys);
+  // A file may have been changed, and have leaked again.
+  const ofFile = {
+    ciphertexts: union(earlier.ciphertexts, later.ciphertexts),
+    opens: union(earlier.opens, later.opens),
+  };
+  const isCovered = [
+    [keys, known],
+    [ofFile.ciphertexts, earlier.ciphertexts],
+    [ofFile.opens, earlier.opens],
+  ].every(([joined, before]) => joined?.length === before?.length);
+  return isCovered
+    ? undefined
+    : { ...later, ...ofFile, keys, reportedAt, scopes: union(scopes, later.scopes) ?? [] };
+}
+
+function union<Item>(
+  one: readonly Item[] | undefined,
+  other: readonly Item[] | undefined,
+): Item[] | undefined {
+  return (one ?? other) && [...new Set([...(one ?? []), ...(other ?? [])])];
 }
 
 interface LeakListing {

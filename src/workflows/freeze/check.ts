@@ -147,6 +147,7 @@ const reads: PortMethods = {
     'head',
     'readFile',
     'listFolder',
+    'listFiles',
     'isDescendant',
     'findProposals',
     'newestProposal',

@@ -4,23 +4,24 @@ import { changeOfDelivery } from '../../changes/delivery/change.ts';
 import type { DeliveryState } from '../../changes/delivery/state.ts';
 import { isWriteFinished, type WriteProgress } from '../../changes/write/write-step.ts';
 import { namesakeIn, qualifiedNamespace } from '../../core/names/locate.ts';
-import { namespaceOf } from '../../core/names/names.ts';
+import { formatObjectName, namespaceOf } from '../../core/names/names.ts';
 import type { ChangeRoute, GatedChange } from '../../engine/gate.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { generatedSources, keyNamesOf, locationsOf } from '../../keys/values/sources.ts';
-import { ProposalRecord } from './proposal.ts';
+import { namespaceToCheck, ProposalRecord } from './proposal.ts';
 
-type Proposed = Pick<ProposalRecord, 'progress' | 'object' | 'path'>;
+type Proposed = Pick<ProposalRecord, 'progress' | 'object' | 'path' | 'encrypted'>;
 
 /**
  * Lists the secrets, namespaces, Vault path and database that a proposal changes. If any of them is frozen, the
  * proposal's operations can't start or make changes.
  */
-export function touchedByProposal({ progress, object, path }: Proposed): readonly string[] {
+export function touchedByProposal({ progress, object, path, encrypted }: Proposed): readonly string[] {
   const { target, database, sharedWith = [] } = progress;
   return [
     target,
     object.namespace,
+    ...(encrypted?.secrets ?? []).flatMap((each) => [each.namespace, formatObjectName(each)]),
     ...sharedWith.flatMap((each) => [
       namesakeIn(each, target),
       qualifiedNamespace({ cluster: each, namespace: object.namespace }),
@@ -40,7 +41,7 @@ export function checkProposer({
   actor,
 }: Pick<StepContext<Proposed>, 'state' | 'permissions' | 'actor'>): void {
   const permission = progress.change === 'remove' ? 'remove' : 'propose';
-  permissions.require(actor, permission, { namespace: object.namespace, path });
+  permissions.require(actor, permission, { namespace: namespaceToCheck(object), path });
   if (progress.database !== undefined)
     permissions.require(actor, permission, { namespace: namespaceOf(progress.database), path });
 }

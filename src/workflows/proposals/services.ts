@@ -8,12 +8,14 @@ import type { ViewName, Viewpoint } from '../../core/ports/fleet.ts';
 import type { GitHost, LoginsByPerson } from '../../core/ports/git-host.ts';
 import type { Ports, RequestContext } from '../../engine/operation.ts';
 import type { Manifests } from '../../repository/manifests.ts';
+import type { SopsFiles } from '../bootstrap/files.ts';
 import type { DeletedPaths } from './deleted-paths.ts';
 import type { Proposals } from './proposal.ts';
 
 export interface ProposalServices extends Viewpoint {
   readonly manifests: Manifests;
   readonly encrypter: Encrypter;
+  readonly sopsFiles: SopsFiles;
   readonly proposals: Proposals;
   /** Paths of removed secrets, which can still be restored. */
   readonly deletedPaths: DeletedPaths;

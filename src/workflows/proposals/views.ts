@@ -16,7 +16,7 @@ import type { Actor, QualifiedNamespace, VaultPath } from '../../core/names/name
 import { mountOf, mountOfRecord, type Viewpoint } from '../../core/ports/fleet.ts';
 import type { View } from '../../engine/operation.ts';
 import { openStoredView } from '../../engine/views.ts';
-import type { ProposalRecord } from './proposal.ts';
+import { namespaceToCheck, type ProposalRecord } from './proposal.ts';
 
 type WithView = Pick<ProposalRecord, 'view'>;
 
@@ -84,7 +84,7 @@ export function visibleProposals(
 ): readonly ProposalRecord[] {
   return all.flatMap(({ record }) => {
     const { view, path, object, progress } = record;
-    if (!mayReadRecord(home, actor, { view, path, namespace: object.namespace })) return [];
+    if (!mayReadRecord(home, actor, { view, path, namespace: namespaceToCheck(object) })) return [];
     return { ...record, progress: { ...progress, target: qualifiedTarget(home, record, progress.target) } };
   });
 }

@@ -2,6 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import type { Action, Card, Link, Text } from '../../core/cards/card.ts';
+import type { Clock } from '../../core/clock.ts';
 import type { Actor } from '../../core/names/names.ts';
 import type { Snapshots } from '../../core/ports/snapshots.ts';
 import type { View } from '../../engine/operation.ts';
@@ -43,13 +44,21 @@ export type SharedRead<T> = () => Promise<T>;
 export interface HomeSource extends View {
   readonly gitops?: ProposalServices | undefined;
   readonly records: RecordStore;
+  readonly clock: Clock;
   readonly snapshots?: Snapshots | undefined;
   readonly proposals: SharedRead<RecordListing<ProposalRecord>>;
 }
 
-/** Lists a feature's tasks for one user. `notes` say why the list may be incomplete. */
+/** How many secrets of one kind a card names. */
+export const maxSecretsOnHome = 5;
+
+/** Lists a feature's tasks for one user. `notes` say why the list may be incomplete. `cards` go near the end of the page. */
 export type HomeSection = (
   source: HomeSource,
   actor: Actor,
   call: Call,
-) => Promise<{ readonly tasks: readonly Task[]; readonly notes: readonly Text[] }>;
+) => Promise<{
+  readonly tasks: readonly Task[];
+  readonly notes: readonly Text[];
+  readonly cards?: readonly Card[];
+}>;

@@ -7,6 +7,7 @@ import { type Actor, formatObjectName, namespaceOf, type VaultPath } from '../..
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { Permission, Permissions } from '../../engine/permissions/permissions.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
+import { namespaceOfLeak } from '../../keys/leaks/leaked-objects.ts';
 import { isFailingSecret } from '../../keys/selection/missing.ts';
 import { fitsOneOffer } from '../new-values/request.ts';
 import type { WorkItem } from './items.ts';
@@ -287,7 +288,7 @@ export function mayWorkOn(
   const { path, role, readers, object, target } = item;
   if (object !== undefined)
     return permissions.allows(actor, permission, {
-      namespace: namespaceOf(object.target),
+      namespace: namespaceOfLeak(object),
       path: object.path,
     });
   const scope = role === undefined ? { path: path as VaultPath | undefined } : { role };

@@ -4,7 +4,8 @@ import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Text } from '../../core/cards/card.ts';
-import { listKeys } from '../../core/text.ts';
+import { ageKeyRunbook } from '../../core/formats/sops/summary.ts';
+import { listKeys, listUpTo } from '../../core/text.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import {
   type LeakedObject,
@@ -63,6 +64,8 @@ export function nameLeakedObject({ kind, target, role }: LeakedObjectName): stri
     'dynamic-role': `the dynamic credentials for ${target} (role ${role})`,
     certificate: `the private key of Certificate ${target}`,
     'sops-file': `the SOPS file of Secret ${target}`,
+    'encrypted-file': `the values in ${target}`,
+    'age-key': `the age key ${target}`,
     manifest: `the manifest of Secret ${target}`,
     'other-store': `the values that ${target} gets from other sources`,
     'lost-values': `the values that ${target} had from the path ${role}`,
@@ -94,5 +97,29 @@ export function describeLeakedObject(object: LeakedObject): Text {
     ];
   if (kind === 'unrecorded-keys')
     return `${leaked}${object.keys ? ` (${listKeys(object.keys)})` : ''}, then confirm that you have. The path’s metadata has no room to track each key.`;
-  return `${leaked}, then restart its workloads.`;
+  if (kind === 'age-key') return describeLeakedAgeKey(object);
+  return object.file === undefined ? `${leaked}, then restart its workloads.` : describeLeakedFile(object);
+}
+
+function describeLeakedFile({ kind, target, file, keys = [], workloads = [] }: LeakedObject): Text {
+  const what = `${keys.length === 0 ? 'the values' : listKeys(keys)} in ${target}${kind === 'sops-file' ? ` (${file})` : ''}`;
+  return [
+    `Replace ${what} after a leak: revoke the old ones, then run `,
+    botCommand('secret rotate', { target, properties: keys }),
+    workloads.length === 0 ? '.' : `. Used by ${listUpTo(workloads, maxWorkloads)}.`,
+  ];
+}
+
+const [maxWorkloads, maxFiles] = [5, 25];
+
+function describeLeakedAgeKey({ target, file, role, opens = [] }: LeakedObject): Text {
+  const where = file === undefined || target.endsWith(file) ? '' : ` (${file})`;
+  const step = `Replace the age key ${target}${where} after a leak: follow ${ageKeyRunbook}.`;
+  if (role === undefined)
+    return `${step} Chatelaine couldn’t find its recipient, or the files that it opens.`;
+  return [
+    `${step} Then replace the values in every file that it opens: ${listUpTo(opens, maxFiles) || 'none was found'}. For files with other names, run `,
+    { code: `git grep -lF ${role}` },
+    '.',
+  ];
 }

@@ -219,6 +219,6 @@ describe('an age private key', () => {
   test('is refused with a calm explanation of what it decrypts and what to do', () => {
     const { title, lines = [] } = ageKeyRefusal();
     expect(plainText(title)).toContain('didn’t use, store or log it');
-    expect(lines.map(plainText).join(' ')).toMatch(/Treat the key as exposed.*sops updatekeys/);
+    expect(lines.map(plainText).join(' ')).toMatch(/Treat the key as exposed.*runbooks\/age-key\.md/);
   });
 });

@@ -38,7 +38,7 @@ export const Entries = z.array(z.object({ name: z.string(), type: z.string() }))
 /** The full tree of a commit. Only Gitea paginates it and returns a total count. */
 export const Tree = z.object({
   tree: z
-    .array(z.object({ path: z.string(), mode: z.string(), type: z.string() }))
+    .array(z.object({ path: z.string(), mode: z.string(), type: z.string(), sha: z.string() }))
     .nullish()
     .transform((entries) => entries ?? []),
   truncated: z.boolean(),

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
 import { untilAborted } from '../../../core/async/promises.ts';
 import type { CommitId } from '../../../core/names/names.ts';
-import type { FolderEntry, GitHost } from '../../../core/ports/git-host.ts';
+import type { FolderEntry, GitHost, ListedFile } from '../../../core/ports/git-host.ts';
 import { decodeIfText } from '../../../core/utf8.ts';
 import { gitHostError, unexpectedResponseError } from './errors.ts';
 import { encodePath, type HostClient, type Request } from './request.ts';
@@ -52,7 +52,7 @@ async function textOfFile(
  * Implements reading files and directories, with the API that GitHub and Gitea share. A commit's file list is fetched
  * once and cached. File contents are not cached.
  */
-export function readTree(host: HostClient): Pick<GitHost, 'readFile' | 'listFolder'> {
+export function readTree(host: HostClient): Pick<GitHost, 'readFile' | 'listFolder' | 'listFiles'> {
   const trees = new TreeCache(host);
   return {
     async readFile(path, at, call, large) {
@@ -63,6 +63,7 @@ export function readTree(host: HostClient): Pick<GitHost, 'readFile' | 'listFold
       const limit = large === undefined ? maxFileBytes : maxLargeFileBytes;
       return textOfFile(host, { file: found, path, at, limit }, call);
     },
+    listFiles: (at, call) => trees.files(at, call),
     async listFolder(path, at, call) {
       const folders = await trees.read(at, call);
       if (folders !== undefined) return folders.get(path);
@@ -82,7 +83,7 @@ const maxCommits = 4;
 export type Folders = ReadonlyMap<string, readonly FolderEntry[]>;
 
 /** `too-large` means that the host truncated the tree, or that it spans too many pages. */
-type Outcome = Folders | 'too-large' | 'missing';
+type Outcome = { readonly folders: Folders; readonly files: readonly ListedFile[] } | 'too-large' | 'missing';
 
 /**
  * Caches the full trees of recently read commits. Commits are immutable, so entries never go stale. Trees don't
@@ -102,13 +103,18 @@ export class TreeCache {
    */
   async read(commit: CommitId, call: Call): Promise<Folders | undefined> {
     const outcome = await this.#fetchOnce(commit, call);
-    return typeof outcome === 'string' ? undefined : outcome;
+    return typeof outcome === 'string' ? undefined : outcome.folders;
+  }
+
+  async files(commit: CommitId, call: Call): Promise<readonly ListedFile[] | undefined> {
+    const outcome = await this.#fetchOnce(commit, call);
+    return typeof outcome === 'string' ? undefined : outcome.files;
   }
 
   /** The tree if it is in the cache. */
   cached(commit: CommitId): Folders | undefined {
     const outcome = this.#cache.get(commit)?.outcome;
-    return typeof outcome === 'string' ? undefined : outcome;
+    return typeof outcome === 'string' ? undefined : outcome?.folders;
   }
 
   /** Returns the commit's tree, and fetches it only if it isn't cached. Concurrent callers share one request. */
@@ -149,7 +155,7 @@ const maxPages = 10;
 async function readAllPages(host: HostClient, commit: CommitId, call: Call): Promise<Outcome> {
   const first = await readPage(host, commit, 1, call);
   if (first === undefined) return 'missing';
-  if (!first.truncated) return groupByFolder(first.tree);
+  if (!first.truncated) return indexOf(first.tree);
   // Only Gitea paginates trees and returns a total count. So a truncated tree from GitHub is always treated as too
   // large.
   const total = first.total_count ?? Number.POSITIVE_INFINITY;
@@ -159,7 +165,7 @@ async function readAllPages(host: HostClient, commit: CommitId, call: Call): Pro
     Array.from({ length: pages - 1 }, (_, index) => readPage(host, commit, index + 2, call)),
   );
   const entries = [first, ...rest].flatMap((page) => page?.tree ?? []);
-  return entries.length === total ? groupByFolder(entries) : 'too-large';
+  return entries.length === total ? indexOf(entries) : 'too-large';
 }
 
 /** Returns undefined if the commit doesn't exist. The hosts report this with different statuses. */
@@ -181,6 +187,11 @@ async function readPage(
 }
 
 type Entry = z.infer<typeof Tree>['tree'][number];
+
+function indexOf(entries: readonly Entry[]): Outcome {
+  const files = entries.filter((entry) => entryKind(entry) === 'file');
+  return { folders: groupByFolder(entries), files: files.map(({ path, sha }) => ({ path, blob: sha })) };
+}
 
 function groupByFolder(entries: readonly Entry[]): Folders {
   const folders = new Map<string, FolderEntry[]>([['', []]]);

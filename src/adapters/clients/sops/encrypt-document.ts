@@ -30,7 +30,7 @@ export async function buildEncryptedFile(
   try {
     const encryptText = createTextEncrypter(dataKey, random);
     const { tree: encrypted, digest } = encryptTree(tree, rule, encryptText);
-    const lastModified = `${new Date(clock.now()).toISOString().slice(0, 19)}Z`;
+    const lastModified = formatLastModified(clock);
     const age = await Promise.all(
       rule.recipients.map(async (recipient) =>
         branch({ enc: text(await wrapKey(dataKey, recipient)), recipient: text(recipient) }),
@@ -49,6 +49,10 @@ export async function buildEncryptedFile(
   } finally {
     dataKey.fill(0);
   }
+}
+
+export function formatLastModified(clock: Clock): string {
+  return `${new Date(clock.now()).toISOString().slice(0, 19)}Z`;
 }
 
 /** Encrypts one value, bound to its path in the file. */
@@ -86,6 +90,11 @@ export interface Encrypted {
  */
 const onlyEncryptedPrefix = createHash('sha256').update('sops').digest();
 
+export function startDigest(macOnlyEncrypted: boolean): Hash {
+  const hash = createHash('sha512');
+  return macOnlyEncrypted ? hash.update(onlyEncryptedPrefix) : hash;
+}
+
 interface Walk {
   readonly rule: EncryptionRule;
   readonly select: Select;
@@ -101,15 +110,14 @@ type Select = (path: Path) => boolean;
 
 /** Encrypts what the rule selects. Throws sops-left-clear if a secret leaf would stay unencrypted. */
 export function encryptTree(tree: Branch, rule: EncryptionRule, encryptText: EncryptText): Encrypted {
-  const hash = createHash('sha512');
-  if (rule.macOnlyEncrypted) hash.update(onlyEncryptedPrefix);
+  const hash = startDigest(rule.macOnlyEncrypted);
   const walk: Walk = { rule, select: createSelector(rule.selection), encryptText, hash };
   const encrypted = encryptBranch(walk, tree, []);
   return { tree: encrypted, digest: hash.digest('hex').toUpperCase() };
 }
 
 /** Selects as `sops` does: one matching key in the path is enough. */
-function createSelector({ by, pattern }: Selection): Select {
+export function createSelector({ by, pattern }: Selection): Select {
   const find = by.endsWith('_regex') ? compilePattern(pattern, () => invalidPattern(by)) : undefined;
   const inKey = find ?? ((key: string) => key.endsWith(pattern));
   const selectsMatches = !by.startsWith('un');

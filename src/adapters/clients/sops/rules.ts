@@ -5,6 +5,7 @@ import { RE2JS } from 're2js';
 import { isSeq, type Node } from 'yaml';
 import { z } from 'zod';
 import { ChatelaineError, type ErrorCode } from '../../../core/errors.ts';
+import { ageKeyRunbook } from '../../../core/formats/sops/summary.ts';
 import { describeYamlProblem, parseYaml } from '../../../core/formats/yaml.ts';
 import {
   type EncryptionRule,
@@ -44,7 +45,7 @@ function assertNoPrivateKey({ path, text }: SopsRules): void {
     activity: `reading ${path}`,
     problem:
       '.sops.yaml contains an age private key, so anyone who can read the repository can decrypt its files',
-    next: 'Treat that key as compromised. Generate a new one, re-encrypt every file with `sops updatekeys FILE` and `sops rotate -i FILE`, then rotate the secrets in those files.',
+    next: `Treat that key as compromised, and follow ${ageKeyRunbook}.`,
   });
 }
 
@@ -237,7 +238,7 @@ export function readRecipients(rule: CreationRule, refuse: Refuse): readonly str
   return recipients;
 }
 
-function nonAgeKeyKinds(group: KeyGroup): readonly string[] {
+export function nonAgeKeyKinds(group: KeyGroup): readonly string[] {
   const own = Object.keys(nonAgeKeyFields).filter((kind) => {
     const value = group[kind];
     return (
@@ -268,7 +269,7 @@ function assertRecipient(recipient: string, refuse: Refuse): void {
 }
 
 /** The default of `sops`: everything is encrypted except keys with this suffix. */
-const defaultSelection: Selection = { by: 'unencrypted_suffix', pattern: '_unencrypted' };
+export const defaultSelection: Selection = { by: 'unencrypted_suffix', pattern: '_unencrypted' };
 
 function readSelection(rule: CreationRule, refuse: (problem: string) => never): Selection {
   const given = selectionKinds.flatMap((by): Selection[] => {

@@ -1,12 +1,19 @@
 /**
- * Writes a Kubernetes Secret as a SOPS-encrypted file.
+ * Writes the values of a Kubernetes Secret into a SOPS-encrypted file.
  *
- * This is the only file in the SOPS client that opens secret values. They go straight into the tree to be encrypted,
- * each marked so that it can't be left in plaintext. No error message contains them.
+ * This is the only file in the SOPS client that opens secret values. In a new file, each is marked so that it can't be
+ * left in plaintext. In an existing one, each takes the place of a ciphertext. No error message contains them.
  */
 
-import type { Encrypter, EncryptionRule, PlainSecret } from '../../../core/ports/encrypter.ts';
+import type { KeyName } from '../../../core/names/names.ts';
+import type {
+  Encrypter,
+  EncryptionRule,
+  PlainSecret,
+  ReplacedValues,
+} from '../../../core/ports/encrypter.ts';
 import { type Branch, branch, type Leaf, text } from './document.ts';
+import { editFile, openForEdit } from './edit-file.ts';
 import { buildEncryptedFile, type EncryptionContext } from './encrypt-document.ts';
 import { chooseRule, containsPrivateKey, sopsError } from './rules.ts';
 
@@ -15,7 +22,30 @@ export function createEncrypter(context: EncryptionContext): Encrypter {
   return {
     ruleFor: chooseRule,
     encryptSecret: (secret, rule) => writeSecret(secret, rule, context),
+    findObstacle(text, keys, rule) {
+      const file = openForEdit(text, keys, rule);
+      return typeof file === 'string' ? file : undefined;
+    },
+    async replaceValues(text, replacement, rule) {
+      const file = openForEdit(text, [...replacement.values.keys()], rule);
+      if (typeof file === 'string') throw new Error(`the SOPS file can’t be edited: ${file}`);
+      return editFile(text, file, ({ path }) => newValueAt(path, replacement), context);
+    },
   };
+}
+
+function newValueAt([section, key]: readonly string[], { values, substituted }: ReplacedValues): string {
+  const value = values.get(key as KeyName)?.open() ?? '';
+  const refuse = (problem: string, next: string): Error =>
+    sopsError('sops-document', { activity: `encrypting ${key}`, problem, next });
+  if (value === '') throw refuse('the value is empty', 'Enter a value.');
+  if (section === 'data') return toBase64(value);
+  if (substituted && /\$[${]/.test(value))
+    throw refuse(
+      'Flux substitutes variables in this file, and would change a dollar sign in the value',
+      'Use another value, or annotate the Secret with `kustomize.toolkit.fluxcd.io/substitute: disabled`.',
+    );
+  return value;
 }
 
 /**

@@ -15,7 +15,7 @@ export type PolicyLookup = (kind: AnnotatedKind, namespace: QualifiedNamespace) 
 export async function fetchPolicyStatuses(
   { cluster, view, call }: Pick<PlanContext, 'cluster' | 'view' | 'call'>,
   readers: readonly ObjectName[],
-  consumers: readonly Consumer[],
+  consumers: readonly Pick<Consumer, 'workload'>[],
 ): Promise<PolicyLookup> {
   const keyOf = (kind: AnnotatedKind, namespace: QualifiedNamespace): string =>
     `${kind} ${locate(view, { namespace }).cluster}`;

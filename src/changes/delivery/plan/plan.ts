@@ -27,7 +27,7 @@ import { unloadedHolder } from './loading-clusters.ts';
 import type { Recipients } from './recipients.ts';
 import { maxRefreshDelayMs } from './refresh-delay.ts';
 import { confirmRegeneration, type RegenerationRequest } from './regeneration.ts';
-import { mayRestart, planConsumers, type RestartRules } from './restart-decision.ts';
+import { mayRestart, planConsumers, type RestartRules, type SecretConsumer } from './restart-decision.ts';
 
 export interface DeliveryRules extends RestartRules {
   /**
@@ -45,6 +45,8 @@ export interface DeliveryRules extends RestartRules {
   /** Whether the server has issued or accepted the value before the workloads restart. */
   readonly isAccepted?: boolean;
 }
+
+type AnyRecipients = Omit<Recipients, 'consumers'> & { readonly consumers: readonly SecretConsumer[] };
 
 export interface DeliveryRequest extends DeliveryRules, RegenerationRequest {}
 
@@ -64,7 +66,7 @@ export async function planDelivery(
  */
 export async function previewDelivery(
   context: PlanContext,
-  recipients: Recipients,
+  recipients: AnyRecipients,
   rules: DeliveryRules,
 ): Promise<DeliveryState> {
   const { mode, isPassword, locksOutOldPods, isAccepted, maySync = () => true } = rules;
@@ -136,7 +138,7 @@ function withRereadsAnswer(holder: OtherHolder, { rereads, mode, isOtherLogin }:
 }
 
 function readersToSync(
-  { readers, locations }: Recipients,
+  { readers, locations }: AnyRecipients,
   { waiting }: DeliveryRules,
 ): readonly SyncedSecret[] {
   return uniqueBy([...readers, ...(waiting?.readersFor(locations.paths ?? []) ?? [])], formatObjectName);
@@ -174,9 +176,9 @@ function planClusters(
  * Otherwise they are reported as unverifiable.
  */
 function settlePossibleConsumers(
-  { consumers, possibleConsumers = [], others = [], databases }: Recipients,
+  { consumers, possibleConsumers = [], others = [], databases }: AnyRecipients,
   { mode, waiting }: Pick<DeliveryRules, 'mode' | 'waiting'>,
-): { readonly consumers: Recipients['consumers']; readonly others: readonly OtherHolder[] } {
+): { readonly consumers: readonly SecretConsumer[]; readonly others: readonly OtherHolder[] } {
   const isPassword =
     databases !== undefined &&
     [databases.users, databases.atStart.setByApps, databases.atStart.readByServers].some(

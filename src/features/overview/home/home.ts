@@ -56,6 +56,8 @@ export interface HomeOptions extends HomeMountOptions, Pick<WorkSource, 'todoSou
   readonly freezes: Freezes;
 }
 
+type Section = Awaited<ReturnType<HomeSection>>;
+
 /** A home page shows the user's tasks, failing secrets and workloads, and the Vault status. It includes only what the user may see. */
 export class HomePages implements Homes {
   readonly #options: HomeOptions;
@@ -90,6 +92,10 @@ export class HomePages implements Homes {
     const healthOf = (mount: HomeMount): Promise<Health> =>
       readMountHealth({ ...this.#options, call }, mount);
     const clusters = unavailableClusterCards(readable);
+    const source = { ...this.#options, proposals: this.#proposals };
+    const sections = Promise.all(this.#options.homeSections.map((read) => read(source, actor, call)));
+    // It is awaited below, unless another part has thrown.
+    sections.catch(() => undefined);
     const failed = new Map<string, Card>();
     const orNone = (error: unknown): readonly Card[] => {
       if (!isKnownError(error)) throw error;
@@ -111,27 +117,29 @@ export class HomePages implements Homes {
     // Outages come first. If Vault is healthy, its card comes after the other status cards.
     const isHealthy = vault.every(({ state }) => state === 'success');
     const outages = [...clusters, ...(isHealthy ? [] : vault), ...sync, ...failed.values()];
-    const isCalm = [...outages, ...workloads, ...frozen].every(({ state }) => state === 'success');
+    const others = (await sections).flatMap(({ cards = [] }) => cards);
+    const isCalm =
+      [...outages, ...workloads, ...frozen].every(({ state }) => state === 'success') &&
+      others.every(({ state }) => state !== 'warning');
     return [
       ...outages,
-      ...(await this.#waitingCards(actor, work, isCalm, call)),
+      ...this.#waitingCards(actor, work, isCalm, await sections),
       ...workloads,
       ...frozen,
       ...(isHealthy ? vault.map((card) => qualifyHealthyVault(card, work)) : []),
+      ...others,
       ...latest,
     ];
   }
 
   /** Lists the user's tasks, the urgent ones first. `notes` say why the list may be incomplete. */
-  async #tasks(actor: Actor, work: HomeWork | undefined, call: Call): ReturnType<HomeSection> {
+  #tasks(work: HomeWork | undefined, sections: readonly Section[]): Section {
     const { urgent = [], other = [] } = Object.groupBy(work?.tasks ?? [], ({ isUrgent }) =>
       isUrgent ? 'urgent' : 'other',
     );
     const gaps = work?.isComplete
       ? []
       : ['Couldn’t check every secret for leaked, expiring or overdue values.'];
-    const source = { ...this.#options, proposals: this.#proposals };
-    const sections = await Promise.all(this.#options.homeSections.map((read) => read(source, actor, call)));
     return {
       tasks: [...urgent, ...sections.flatMap(({ tasks }) => tasks), ...other],
       notes: [...gaps, ...sections.flatMap(({ notes }) => notes)],
@@ -139,13 +147,13 @@ export class HomePages implements Homes {
   }
 
   /** `isCalm` means that the rest of the page has only good news. */
-  async #waitingCards(
+  #waitingCards(
     actor: Actor,
     work: HomeWork | undefined,
     isCalm: boolean,
-    call: Call,
-  ): Promise<readonly Card[]> {
-    const { tasks, notes } = await this.#tasks(actor, work, call);
+    sections: readonly Section[],
+  ): readonly Card[] {
+    const { tasks, notes } = this.#tasks(work, sections);
     const { checked = [], overviews = [] } = work ?? {};
     const unseen = overviews.flatMap(({ survey }) => survey.skipped.slice(0, 1));
     const stalled = stalledApps(overviews).map(({ secret }) => secret);

@@ -6,13 +6,13 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import { type Action, type Card, formatMarkup, sentence, type Text } from '../../../core/cards/card.ts';
 import { adviceLine } from '../../../core/cards/error-card.ts';
 import { commandExample } from '../../../core/cards/message.ts';
-import { type ShellCommand, shell } from '../../../core/cards/shell-command.ts';
 import { listKeys, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { generatedSources, keyNamesOf } from '../../../keys/values/sources.ts';
 import { ApplyState, type ProposalProgress } from '../../../workflows/proposals/proposal.ts';
 import { lacksApproval } from '../../../workflows/proposals/unapproved-merges.ts';
 import { changedSubject, describeProposed, describeStep, proposalCard, verbFor } from '../cards.ts';
+import { applyByHandLines } from '../encrypted/steps.ts';
 import { setValuesAction } from '../watch/merge-cards.ts';
 import { applyInventory } from './inventory.ts';
 import { wasWithdrawn } from './withdrawal.ts';
@@ -20,10 +20,11 @@ import { wasWithdrawn } from './withdrawal.ts';
 export function applyCard(state: ApplyState, status: OperationStatus): Card {
   const card = cardOfStatus(state, status);
   if (status.phase === 'working' || !lacksApproval(state.progress)) return card;
-  const warning =
-    'The pull request was merged without an approval from a second person. It stays on the to-do list until someone has reviewed the change and dismissed the item.';
-  return { ...card, lines: [warning, ...(card.lines ?? [])] };
+  return { ...card, lines: [unapprovedWarning, ...(card.lines ?? [])] };
 }
+
+export const unapprovedWarning =
+  'The pull request was merged without an approval from a second person. It stays on the to-do list until someone has reviewed the change and dismissed the item.';
 
 function cardOfStatus(state: ApplyState, status: OperationStatus): Card {
   const { progress } = state;
@@ -53,7 +54,7 @@ export function delayNotice(progress: ProposalProgress): Card {
   };
 }
 
-function withdrawnCard(progress: ProposalProgress): Card {
+export function withdrawnCard(progress: ProposalProgress): Card {
   const { applied, version, where } = progress;
   return proposalCard(progress, {
     state: 'warning',
@@ -89,7 +90,7 @@ function stoppedCard(state: ApplyState, fault: NonNullable<OperationStatus['faul
 }
 
 /** `The change to media/jellyseerr is merged, but hasn’t taken effect yet`, or for a removal `… has not been removed yet`. */
-function unfinishedTitle(progress: ProposalProgress): string {
+export function unfinishedTitle(progress: ProposalProgress): string {
   const subject = changedSubject(progress);
   return progress.change === 'remove'
     ? `${subject} ${verbFor(progress, 'has', 'have')} not been removed yet`
@@ -271,21 +272,9 @@ function waitingForDeployerLines({ progress: { applied, live }, isUnread }: Appl
 function manualApplyLines({ object, progress }: ApplyState): readonly Text[] | undefined {
   const { kind, path } = object;
   if (progress.change === 'remove' || progress.applied?.state !== 'skipped') return undefined;
-  if (kind === 'File')
-    return [
-      'This file isn’t deployed automatically. Apply it to the nodes yourself.',
-      ['For Talos: ', { code: 'talhelper genconfig' }, ', then ', { code: 'talhelper gencommand apply' }],
-    ];
-  if (kind !== 'Secret') return undefined;
+  if (kind !== 'Secret' && kind !== 'File') return undefined;
   return [
-    ['This file isn’t deployed automatically. Someone with the age key must run: ', applyCommand(path)],
+    'This file isn’t deployed automatically.',
+    ...applyByHandLines(path, kind === 'File' ? 'other' : 'secret'),
   ];
-}
-
-/**
- * Returns the shell command that decrypts and applies a SOPS file. The path needs no quoting, because `RepoPath`
- * allows no shell metacharacters.
- */
-function applyCommand(path: string): ShellCommand {
-  return shell`sops decrypt ${path} | kubectl apply --server-side -f -`;
 }

@@ -12,11 +12,11 @@ import {
   type UnitName,
   unitObject,
 } from '../../../core/ports/deployer.ts';
+import { baseBranch } from '../../../core/ports/git-host.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import { appliedObject } from '../../../repository/manifests.ts';
 import type { ApplyState } from '../../../workflows/proposals/proposal.ts';
 import { requireGitHost } from '../../../workflows/proposals/services.ts';
-import { baseBranch } from '../plan/repository.ts';
 
 export type DeployTarget =
   | {
@@ -84,10 +84,17 @@ function databaseOf({ progress: { database = '' } }: MergedChange): AppliedObjec
   return target && appliedObject({ kind: 'Cluster', target });
 }
 
-function chooseUnit(deployments: Deployments, { object }: MergedChange, change: ObjectChange): DeployTarget {
+function chooseUnit(
+  deployments: Deployments,
+  { object, progress }: MergedChange,
+  change: ObjectChange,
+): DeployTarget {
+  // Nothing else shows that an existing Secret has changed, so it has to be the unit that is known to build the file.
+  if (progress.change === 'edit' && object.builtBy !== undefined && !isArgo(object.builtBy))
+    return { unit: object.builtBy, change };
   const applier = deployments.applierOf(change.object, change.file)?.covering?.id;
   const coverage = deployments.coverageOf(change.file);
-  const isEncrypted = object.kind === 'Secret' || object.kind === 'File';
+  const isEncrypted = ['Secret', 'File'].includes(object.kind);
   // Argo CD can only apply an encrypted file through a plugin. If it had one, an Application would already list the
   // Secret, and be found as `applier`. So don't choose any other Application for such a file, except for a removal.
   const canApply = (unit: UnitName | undefined): boolean =>

@@ -34,15 +34,20 @@ export function commitMessage(facts: CommitFacts): string {
   );
 }
 
-function proposalTitle({ change, cluster, target, keys, category }: ProposalFacts): string {
+function proposalTitle({ change, cluster, target, keys, category, plan }: ProposalFacts): string {
   const name = formatFullName({ focus: cluster }, target);
-  const [first, ...more] = keys ?? [];
-  const named = first === undefined ? '' : `${first.key}${more.length > 0 ? ` and ${more.length} more` : ''}`;
+  const named = keysInTitle(keys);
   if (change === 'new') return `Add the ${category === 'certificate' ? 'certificate' : 'secret'} ${name}`;
   if (change === 'add') return `Add ${named} to the secret ${name}`;
+  if (change === 'edit')
+    return `Replace ${named} in ${plan.object.kind === 'File' ? plan.object.path : `the secret ${name}`}`;
   if (change === 'overlap') return `Switch ${name} to two alternating database users`;
   if (change === 'adopt') return `Set the database password from ${named} in the secret ${name}`;
   return named === '' ? `Remove the secret ${name}` : `Remove ${named} from the secret ${name}`;
+}
+
+function keysInTitle([first, ...more]: ProposalFacts['keys'] = []): string {
+  return first === undefined ? '' : `${first.key}${more.length > 0 ? ` and ${more.length} more` : ''}`;
 }
 
 function opening({ requestedBy, reason, path, change }: ProposalFacts): string {
@@ -64,16 +69,18 @@ const valueSentences: Readonly<Record<ProposalFacts['change'], string>> = {
   adopt: ' The password doesn’t change. After the merge, a rotation updates both the app and the database.',
   overlap: ' The database doesn’t change. Apps switch to the first of the two users at their next restart.',
   remove: '',
+  edit: '',
 };
 
 function factTable({ category, cluster, plan, path, readers, dnsNames, requestId }: ProposalFacts): string {
   const { object } = plan;
+  const isObject = object.kind !== 'File';
   const rows: readonly (readonly [string, string | undefined])[] = [
     ['Cluster', cluster],
     ['Category', category],
-    ['Object', `${object.kind} ${inCode(formatObjectName(object.target))}`],
+    ['Object', isObject ? `${object.kind} ${inCode(formatObjectName(object.target))}` : undefined],
     ['Files', codeList(plan.files.map(({ path }) => path))],
-    ['Kubernetes Secret', inCode(object.secret)],
+    ['Kubernetes Secret', isObject ? inCode(object.secret) : undefined],
     ['Vault path', path === undefined ? undefined : inCode(path)],
     ['Already read by', codeList(readers?.map(formatObjectName))],
     ['DNS names', codeList(dnsNames)],
@@ -119,6 +126,7 @@ const checksByChange: Readonly<Record<ProposalFacts['change'], readonly string[]
   overlap: [
     'both users have the same database privileges, and share ownership of the objects that either creates',
   ],
+  edit: [encryptedCheck],
   remove: [
     'nothing still needs it. After the merge, a Vault path that only this secret used is soft-deleted, and can be restored',
   ],

@@ -1,21 +1,27 @@
-/** Checks that something in the cluster can decrypt a new bootstrap secret. */
+/** Checks that something in the cluster can decrypt a new bootstrap secret, and still can afterwards. */
 
 import { commandExample } from '../../../core/cards/message.ts';
 import { errorBeforeChange } from '../../../core/errors.ts';
 import { formatObjectName, type PlainObjectName } from '../../../core/names/names.ts';
+import { assertNotAgeKey } from '../../../workflows/bootstrap/age-key.ts';
 import type { ProposalContext } from '../../../workflows/proposals/services.ts';
 
+/** The SOPS rules that choose the recipients of each file. */
+export const rulesFile = '.sops.yaml';
+
 /**
- * Throws manifest-refused if the cluster runs Argo CD but not Flux. Threat: Argo CD can't decrypt SOPS files, so it
+ * Throws manifest-refused for an age key, and if the cluster runs Argo CD but not Flux. Threat: Argo CD can't decrypt SOPS files, so it
  * applies the encrypted text as the Secret's value, or stops syncing the whole Application. A cluster with neither is
  * accepted, because a person then decrypts and applies the file.
  */
 export async function assertCanDecrypt(
   { deployer, call }: Pick<ProposalContext, 'deployer' | 'call'>,
   target: PlainObjectName,
+  keys: readonly string[],
 ): Promise<void> {
-  const { deployers } = await deployer.deployments(call);
-  if (deployers.join() !== 'Argo CD') return;
+  const deployments = await deployer.deployments(call);
+  assertNotAgeKey(deployments, formatObjectName(target), { secrets: [target], keys });
+  if (deployments.deployers.join() !== 'Argo CD') return;
   throw errorBeforeChange({
     code: 'manifest-refused',
     activity: `planning the bootstrap secret ${formatObjectName(target)}`,

@@ -1,4 +1,4 @@
-/** Collects the values of a new bootstrap secret on a one-time page. */
+/** Collects the values of a bootstrap secret on a one-time page. */
 
 import {
   type AnsweredRequest,
@@ -6,14 +6,21 @@ import {
   refusedOutcome,
   writtenOutcome,
 } from '../../../changes/write/entry-outcome.ts';
+import type { Call } from '../../../core/async/call.ts';
 import type { Card, CommandReply } from '../../../core/cards/card.ts';
 import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { parseStored } from '../../../engine/records/unknown-fields.ts';
 import type { CommandContext } from '../../../interfaces/dispatcher/command.ts';
-import { type ValueHandler, type ValueSubject, writeOperationId } from '../../../keys/values/request.ts';
+import {
+  type ValueHandler,
+  type ValueOutcome,
+  type ValueRequest,
+  type ValueSubject,
+  writeOperationId,
+} from '../../../keys/values/request.ts';
 import { valueLinkCard } from '../../../keys/values/request-cards.ts';
 import { userProvidedNames } from '../../../keys/values/sources.ts';
-import { proposalSubject } from '../../../workflows/proposals/proposal.ts';
+import { type ProposeState, proposalSubject } from '../../../workflows/proposals/proposal.ts';
 import { NewSecretRequest } from '../../../workflows/proposals/request.ts';
 import type { ProposalContext } from '../../../workflows/proposals/services.ts';
 import { proposeType, startProposal } from '../propose/propose.ts';
@@ -30,24 +37,34 @@ export async function askForValues(
   request: NewSecretRequest,
   moreNotes: readonly string[],
 ): Promise<CommandReply> {
+  if (context.valueRequests === undefined) throw pageNotConfigured();
+  const state = withCardNotes(await previewNewSecret(context, request), moreNotes);
+  return askOnPage(context, state, { kind: 'new', state: request });
+}
+
+/** `preview` is the plan with placeholder values. */
+export async function askOnPage(
+  context: CommandContext,
+  preview: ProposeState,
+  request: Pick<ValueRequest, 'kind' | 'state'>,
+): Promise<CommandReply> {
   const { actor, replyTo, requestId, call, valueRequests } = context;
   if (valueRequests === undefined) throw pageNotConfigured();
-  const state = withCardNotes(await previewNewSecret(context, request), moreNotes);
-  await context.reviewWork({ kind: proposeType.kind, state });
-  const { kind, target, category, file, notes, ...progress } = state.progress;
+  await context.reviewWork({ kind: proposeType.kind, state: preview });
+  const { kind, target, category, file, notes, change, reason } = preview.progress;
   const subject: ValueSubject = {
-    what: proposalSubject({ target, ...progress }),
+    what: proposalSubject(preview.progress),
     where: file,
     into: 'git',
     fields: [
-      { label: 'Creates', value: `${kind} ${target} (${category})` },
+      { label: change === 'new' ? 'Creates' : 'Changes', value: `${kind} ${target} (${category})` },
       { label: 'In Git', value: file },
-      ...(request.reason === undefined ? [] : [{ label: 'Reason', value: request.reason }]),
+      ...(reason === undefined ? [] : [{ label: 'Reason', value: reason }]),
     ],
     warnings: [...notes],
   };
-  const fields = userProvidedNames(request.sources);
-  const asked = { kind: 'new', subject, fields, actor, replyTo, requestId, state: request };
+  const fields = userProvidedNames(preview.sources);
+  const asked = { ...request, subject, fields, actor, replyTo, requestId };
   const card = valueLinkCard(subject, await valueRequests.ask(asked, call));
   const otherwise =
     'If you don’t enter the value in time, the request is cancelled and no pull request is opened.';
@@ -73,21 +90,28 @@ export type BootstrapValueOptions = Omit<PlanningContext, 'actor' | 'call' | 're
  */
 export function bootstrapValueHandler(options: BootstrapValueOptions): ValueHandler {
   return async ({ request, values }, call) => {
-    const { actor, requestId, replyTo } = request;
+    const { actor, requestId } = request;
     const asked = parseStored(NewSecretRequest, request.state);
     const { state } = await planNewSecret({ ...options, actor, call, requestId }, asked, values);
-    const { progress } = state;
-    const answered: AnsweredRequest = {
-      subject: proposalSubject(progress),
-      target: progress.target,
-      request,
-    };
-    return startProposal(
-      { ...options, actor, requestId, replyTo, call },
-      state,
-      writeOperationId(request),
-    ).then((card) => outcomeOf(card, answered), refusedOutcome);
+    return proposeEntered(options, request, state, call);
   };
+}
+
+/** Opens the pull request for the values from a page, and returns what that page shows. */
+export function proposeEntered(
+  options: BootstrapValueOptions,
+  request: ValueRequest,
+  state: ProposeState,
+  call: Call,
+): Promise<ValueOutcome> {
+  const { actor, requestId, replyTo } = request;
+  const { progress } = state;
+  const answered: AnsweredRequest = { subject: proposalSubject(progress), target: progress.target, request };
+  return startProposal(
+    { ...options, actor, requestId, replyTo, call },
+    state,
+    writeOperationId(request),
+  ).then((card) => outcomeOf(card, answered), refusedOutcome);
 }
 
 /**

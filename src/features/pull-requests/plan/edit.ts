@@ -1,6 +1,7 @@
-/** Plans a manual edit of an encrypted file. */
+/** Plans the manual edit with which `secret new` adds a key to an encrypted file. */
 
 import { errorBeforeChange } from '../../../core/errors.ts';
+import { formatFullName } from '../../../core/names/locate.ts';
 import type { KeyName } from '../../../core/names/names.ts';
 import type { PlannedObject, RepositorySnapshot } from '../../../repository/manifests.ts';
 import { parseTarget } from '../../../workflows/proposals/parse-target.ts';
@@ -8,11 +9,10 @@ import type { ProposeState } from '../../../workflows/proposals/proposal.ts';
 import {
   type ProposalContext,
   type ProposalServices,
-  requireGitHost,
   requireProposalServices,
 } from '../../../workflows/proposals/services.ts';
+import { checkEdit, planGuidedEdit, readLocatedFile } from '../encrypted/plan.ts';
 import { readBase } from './repository.ts';
-import { stateForChange } from './state.ts';
 
 export interface EditRequest {
   /** The secret's namespace and name, such as `flux-system/github`. */
@@ -32,25 +32,19 @@ export async function planEdit(
   { target: name, keys, reason }: EditRequest,
 ): Promise<ProposeState | undefined> {
   const gitops = requireProposalServices(context.gitops);
-  const host = requireGitHost(context);
   const target = parseTarget(name, context.view);
   context.permissions.require(context.actor, 'propose', { namespace: target.namespace });
   const { commit, snapshot } = await readBase(context, gitops, target);
   const object = await gitops.manifests.find(snapshot, { kind: 'Secret', target });
   if (object === undefined) return undefined;
   await assertEncrypted(gitops, snapshot, object);
-  const { sharedWith } = object;
-  const notes =
-    sharedWith === undefined
-      ? []
-      : [`${object.path} is shared, because ${sharedWith}. This change applies everywhere the file is used.`];
-  const plan = { files: [{ path: object.path, text: '' }], notes, object };
-  const facts = { change: 'edit', target, category: 'bootstrap', plan, reason } as const;
-  const state = stateForChange(context, facts, commit, { properties: [...keys] });
-  const { url } = await host.info(context.call);
-  const { base } = host;
-  const compare = `${url}/compare/${base}...${state.branch}?expand=1`;
-  return { ...state, files: [], edit: { base, url: compare } };
+  const located = await readLocatedFile({
+    name: formatFullName(context.view, target),
+    object,
+    commit,
+    snapshot,
+  });
+  return planGuidedEdit(context, await checkEdit(context, located, { keys, reason }), undefined);
 }
 
 /**

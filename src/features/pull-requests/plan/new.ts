@@ -17,12 +17,23 @@ import { SecretValue } from '../../../core/secret-value.ts';
 import type { Operations } from '../../../engine/operation.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
 import { existingKeyNames } from '../../../keys/selection/existing.ts';
-import { createValues, keyNamesOf, type NewValues, userProvidedNames } from '../../../keys/values/sources.ts';
+import {
+  createValues,
+  keyNamesOf,
+  type NewValues,
+  userProvidedNames,
+  type ValueSource,
+} from '../../../keys/values/sources.ts';
 import {
   kindByCategory,
   type ManifestChange,
   type RepositorySnapshot,
 } from '../../../repository/manifests.ts';
+import {
+  assertNotLeaked,
+  type LeakedAgeKeys,
+  readLeakedAgeKeys,
+} from '../../../workflows/bootstrap/age-key.ts';
 import { adaptToFlux } from '../../../workflows/new-values/substituted-values.ts';
 import { parseTarget } from '../../../workflows/proposals/parse-target.ts';
 import type { ProposeState } from '../../../workflows/proposals/proposal.ts';
@@ -37,7 +48,7 @@ import { pathsLastReadBy } from '../../unread-paths/exports.ts';
 import { plannedWrite, withKeys } from '../apply/write-values.ts';
 import { destroyCommand } from '../cards.ts';
 import { requestedKeysOf } from './addition.ts';
-import { assertCanDecrypt } from './bootstrap-support.ts';
+import { assertCanDecrypt, rulesFile } from './bootstrap-support.ts';
 import {
   assertNameIsFree,
   assertNamespaceExists,
@@ -98,7 +109,7 @@ export async function planNewSecret(
   context.permissions.require(context.actor, 'propose', { namespace: target.namespace, path });
   assertIssuedKeysEntered(context, path, request);
   if (category === 'bootstrap') {
-    await assertCanDecrypt(context, target);
+    await assertCanDecrypt(context, target, keyNamesOf(request.sources));
     await assertNoFileDefinesSecret(gitops, snapshot, target);
   }
   await assertNamespaceExists(context, gitops, snapshot, { target, category, directory });
@@ -168,7 +179,10 @@ function siblingsOf(
 
 export type PlanningContext = DatabaseUserContext &
   KeptContext &
-  Pick<ProposalContext, 'requestId' | 'addNote' | 'operations' | 'deployer' | 'gitHost'>;
+  Pick<
+    ProposalContext,
+    'requestId' | 'records' | 'addNote' | 'operations' | 'deployer' | 'gitHost' | 'fleet'
+  >;
 
 /**
  * Plans with random placeholder values, which are then discarded. An invalid request is therefore refused before a
@@ -178,10 +192,12 @@ export async function previewNewSecret(
   context: PlanningContext,
   request: NewSecretRequest,
 ): Promise<ProposeState> {
-  const placeholders = userProvidedNames(request.sources).map(
-    (name) => [name, new SecretValue(randomBytes(24).toString('base64url'))] as const,
-  );
-  return (await planNewSecret(context, request, new Map(placeholders))).state;
+  return (await planNewSecret(context, request, placeholdersFor(request.sources))).state;
+}
+
+export function placeholdersFor(sources: readonly ValueSource[]): SecretValues {
+  const random = (): SecretValue => new SecretValue(randomBytes(24).toString('base64url'));
+  return new Map(userProvidedNames(sources).map((name) => [name, random()]));
 }
 
 const otherClusterAdvice =
@@ -300,7 +316,7 @@ interface ParsedRequest {
   readonly kept: readonly KeyName[];
 }
 
-function planFiles(
+async function planFiles(
   context: PlanningContext,
   snapshot: RepositorySnapshot,
   { request, target, path, kept }: ParsedRequest,
@@ -320,16 +336,16 @@ function planFiles(
       keys,
     });
   }
-  if (newValues !== undefined) return planEncryptedFile(gitops, snapshot, target, newValues.values);
+  if (newValues !== undefined) {
+    const leaked = await readLeakedAgeKeys(context.records, context.call);
+    return planEncryptedFile(gitops, snapshot, target, { values: newValues.values, leaked });
+  }
   return gitops.manifests.newCertificate(snapshot, {
     target,
     category,
     dnsNames,
   });
 }
-
-/** The SOPS rules that choose the recipients of each file. */
-const rulesFile = '.sops.yaml';
 
 /**
  * Plans a Secret manifest that is encrypted for the cluster's key. Only the encrypted text is planned, journaled and
@@ -339,18 +355,18 @@ export async function planEncryptedFile(
   { manifests, encrypter }: Pick<ProposalServices, 'manifests' | 'encrypter'>,
   snapshot: RepositorySnapshot,
   target: PlainObjectName,
-  values: SecretValues,
+  { values, leaked }: { readonly values: SecretValues; readonly leaked: LeakedAgeKeys },
 ): Promise<ManifestChange> {
   const text = await snapshot.repository.readFile(rulesFile);
   if (text === undefined) throw noSopsRules();
   return manifests.newEncryptedSecret(snapshot, {
     target,
     category: 'bootstrap',
-    encrypted: (path, object) =>
-      encrypter.encryptSecret(
-        { ...object, type: 'Opaque', labels: {}, values },
-        encrypter.ruleFor({ path: rulesFile, text }, path),
-      ),
+    encrypted(path, object) {
+      const rule = encrypter.ruleFor({ path: rulesFile, text }, path);
+      assertNotLeaked(leaked, path, rule.recipients);
+      return encrypter.encryptSecret({ ...object, type: 'Opaque', labels: {}, values }, rule);
+    },
   });
 }
 

@@ -7,7 +7,7 @@ import { RepoPath } from '../../../core/names/git.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
 import { type CommitId, formatObjectName, type PlainObjectName } from '../../../core/names/names.ts';
 import type { Deployer, Deployments, GitBranch } from '../../../core/ports/deployer.ts';
-import type { GitHost } from '../../../core/ports/git-host.ts';
+import { baseBranch, type GitHost } from '../../../core/ports/git-host.ts';
 import type { Context } from '../../../engine/operation.ts';
 import { rejectedError } from '../../../engine/records/rejected.ts';
 import type { RepositoryReader, RepositorySnapshot } from '../../../repository/manifests.ts';
@@ -22,11 +22,15 @@ import { pullRequestFor } from '../rejected-proposals.ts';
 export async function readBase(
   context: Pick<Context, 'call' | 'deployer' | 'gitHost'>,
   gitops: Pick<ProposalServices, 'proposals' | 'view' | 'fleet'>,
-  target: PlainObjectName,
+  target: PlainObjectName | string,
 ): Promise<{ readonly commit: CommitId; readonly snapshot: RepositorySnapshot }> {
   const { call, deployer } = context;
   const host = requireGitHost(context);
-  await assertNotProposed(context, gitops, formatFullName(gitops.view, target));
+  await assertNotProposed(
+    context,
+    gitops,
+    typeof target === 'string' ? target : formatFullName(gitops.view, target),
+  );
   const commit = await host.head(host.base, call);
   if (commit !== undefined) return { commit, snapshot: snapshotAt(host, deployer, commit, call) };
   throw errorBeforeChange({
@@ -108,11 +112,6 @@ export function snapshotAt(
     neededBy: (secret, which) => ask((all) => all.usersOfSecret(secret, which)),
     appliedBy: (object) => ask((all, base) => all.applierOf(object, base)),
   };
-}
-
-export async function baseBranch(host: GitHost, call: Call): Promise<GitBranch> {
-  const { url, defaultBranch = host.base } = await host.info(call);
-  return { url, branch: host.base, isDefault: defaultBranch === host.base };
 }
 
 const maxConcurrentRequests = 8;

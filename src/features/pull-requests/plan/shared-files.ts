@@ -12,7 +12,11 @@ import type { Context, View } from '../../../engine/operation.ts';
 import type { ManifestChange, RepositorySnapshot } from '../../../repository/manifests.ts';
 import { storedText } from '../../../repository/notes.ts';
 import { unitsBuildingBase } from '../../../repository/units-building.ts';
-import type { ProposedObject, ProposeState } from '../../../workflows/proposals/proposal.ts';
+import {
+  namespaceToCheck,
+  type ProposedObject,
+  type ProposeState,
+} from '../../../workflows/proposals/proposal.ts';
 import {
   type ProposalContext,
   requireGitHost,
@@ -164,7 +168,7 @@ export async function requireSharingClusters(
 ): Promise<readonly ClusterName[]> {
   const sharing = (await askOtherClusters(context, file)).filter(({ applies }) => applies === true);
   for (const { view } of sharing)
-    view.permissions.require(context.actor, permission, { namespace: file.object.namespace });
+    view.permissions.require(context.actor, permission, { namespace: namespaceToCheck(file.object) });
   return sharing.map(({ name }) => name);
 }
 

@@ -14,18 +14,12 @@ import { type ProposalContext, requireProposalServices } from '../../../workflow
 
 export type Facts = Omit<ProposalFacts, 'requestedBy' | 'requestId' | 'operation' | 'generatedBy'>;
 
-/**
- * The description of a change. For an 'edit', a person changes an encrypted file with `sops`, and writes the pull
- * request's text.
- */
-type ChangeFacts = Omit<Facts, 'change'> & { readonly change: Facts['change'] | 'edit' };
-
 type StateContext = Pick<ProposalContext, 'actor' | 'requestId' | 'view' | 'vault' | 'gitops'>;
 
 /** `base` is the commit on which the change was planned. The caller adds any values to write. */
 export function stateForChange(
   context: StateContext,
-  facts: ChangeFacts,
+  facts: Facts,
   base: ProposeState['base'],
   progress: Partial<ProposalProgress> = {},
 ): ProposeState {
@@ -50,7 +44,7 @@ export function stateForChange(
     base,
     branch: branchFor(context, facts),
     files: plan.files.map((file) => ({ ...file })),
-    text: change === 'edit' ? undefined : proposalText(context, { ...facts, change }),
+    text: proposalText(context, facts),
   };
 }
 
@@ -58,7 +52,7 @@ export function stateForChange(
  * Returns the name of a proposal's branch. A long name is truncated before the request ID is appended, because that
  * ID makes it unique.
  */
-function branchFor({ requestId, view }: StateContext, { change, target }: ChangeFacts): BranchName {
+function branchFor({ requestId, view }: StateContext, { change, target }: Facts): BranchName {
   const words = [change, view.focus ?? [], target.namespace, target.name].flat().join('-');
   return BranchName.parse(`${`${ownBranchPrefix}${words}`.slice(0, 179 - requestId.length)}-${requestId}`);
 }

@@ -223,7 +223,7 @@ async function handOver(
   context: StepContext<ProposeState>,
   { proposals, expiryDays }: ProposalServices,
 ): Promise<void> {
-  const { progress, object, path, branch, commit, files, sources, edit } = context.state;
+  const { progress, object, path, branch, commit, files, sources, edit, encrypted } = context.state;
   const now = context.clock.now();
   const expiresAt = new Date(now + expiryDays * dayMs).toISOString();
   const { id, actor, requestId, replyTo, answers, requestNotes = [] } = context;
@@ -246,6 +246,7 @@ async function handOver(
     // A bootstrap secret's values are already in its encrypted file.
     sources: path === undefined ? [] : sources,
     edit,
+    encrypted,
     ...(answers.length > 0 && { answers }),
     ...(requestNotes.length > 0 && { requestNotes: [...requestNotes] }),
   };

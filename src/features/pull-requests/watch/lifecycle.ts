@@ -3,6 +3,7 @@
  *
  * Before the first phase, `../plan` has planned the change, and `../propose` has pushed it and stored the proposal.
  * After the last one, the 'apply' operation in `../apply/apply.ts` writes the values and shows the final card.
+ * For a change to an existing encrypted file, that is the operation in `../encrypted/operation.ts`.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -11,6 +12,7 @@ import { describeUnknown, isKnownError } from '../../../core/errors.ts';
 import { start } from '../../../engine/start.ts';
 import type { StoredProposal } from '../../../workflows/proposals/proposal.ts';
 import { applyType, stateAfterMerge } from '../apply/apply.ts';
+import { replaceType, stateAfterEdit } from '../encrypted/state.ts';
 import { type ProposalPhase, type ProposalPhases, phaseOfProposal } from '../phase.ts';
 import { freezeBlocking, idAfterMerge, proposalCheckTimeoutMs } from './options.ts';
 import { awaitValues } from './phases/awaiting-values.ts';
@@ -128,7 +130,11 @@ async function startApply(
     replaces: { id, messageRef },
     answers: record.answers,
   };
-  void start(request, applyType, stateAfterMerge(record, commit, context))
+  const running =
+    record.progress.change === 'edit'
+      ? start(request, replaceType, stateAfterEdit(record, commit, context))
+      : start(request, applyType, stateAfterMerge(record, commit, context));
+  void running
     .then(() => {
       const signal = timeoutSignal(proposalCheckTimeoutMs);
       return gitops.proposals.forget(stored, { signal, requestId, actor });

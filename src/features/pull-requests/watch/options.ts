@@ -62,6 +62,9 @@ export interface ProposalWatchOptions {
   readonly syncMs: number;
   /** How long the pods that use a new Secret must run without a restart. */
   readonly settleMs?: number;
+  /** How long a workload may take to restart, and how long its pods are watched afterwards. */
+  readonly rolloutMs?: number;
+  readonly watchMs?: number;
 }
 
 export interface ViewOptions

@@ -59,6 +59,8 @@ export function pullRequestWatchers(context: TaskContext): readonly BackgroundTa
       applyMs: defaultApplyTimeoutMs,
       syncMs: limits.syncSeconds * 1000,
       settleMs: limits.settleSeconds * 1000,
+      rolloutMs: limits.rolloutSeconds * 1000,
+      watchMs: limits.watchSeconds * 1000,
     }),
     remindDeletedPaths({
       ...context,

@@ -140,7 +140,11 @@ function freezeLines(freeze: BlockingFreeze): readonly Text[] {
 }
 
 /** The final card of a closed proposal. `expired` is the expiry time (ISO 8601), if nobody merged it in time. */
-export function closedCard(progress: ProposalProgress, expired: string | undefined): Card {
+export function closedCard(
+  progress: ProposalProgress,
+  expired: string | undefined,
+  isPersonsBranch = false,
+): Card {
   const name = `pull request #${progress.proposal?.number ?? 0}`;
   const why: Text =
     expired === undefined
@@ -153,13 +157,12 @@ export function closedCard(progress: ProposalProgress, expired: string | undefin
   return proposalCard(progress, {
     state: 'info',
     title: describeUndone(progress),
-    lines: [why, ...closedLines(progress)],
+    lines: [why, ...(isPersonsBranch ? ['The branch was not deleted.'] : closedLines(progress))],
   });
 }
 
 function closedLines({ change, category }: ProposalProgress): readonly string[] {
-  if (change === 'edit') return ['The branch was not deleted.'];
-  return change === 'new' && category === 'bootstrap'
+  return change !== 'remove' && category === 'bootstrap'
     ? ['The encrypted file is still visible in the closed pull request.']
     : [];
 }

@@ -59,7 +59,28 @@ function rowsThatMayFit({ columns, rows }: Table, maxTotal: number): readonly (r
 /** The heading, at index 0, has no note. */
 function noteLine({ endsWithNote }: Table, row: readonly string[], index: number): string {
   const note = endsWithNote && index > 0 ? row.at(-1) : undefined;
-  return note ? `\n${cut(`${gap}└ ${note}`, maxWidth)}` : '';
+  if (!note) return '';
+  return wrapNote(note)
+    .map((line, at) => `\n${cut(`${gap}${at === 0 ? '└' : ' '} ${line}`, maxWidth)}`)
+    .join('');
+}
+
+const maxNoteLines = 4;
+
+/** Starts a new line after a semicolon, or in a path after a slash, if the next part doesn't fit. */
+function wrapNote(note: string): readonly string[] {
+  const width = maxWidth - `${gap}└ `.length;
+  const parts = note
+    .split(/(?<=; )/)
+    .flatMap((part) => (widthOf(part.trim()) > width ? part.split(/(?<=\/)/) : part));
+  const lines: string[] = [];
+  for (const part of parts) {
+    const last = lines.at(-1);
+    const isAdded =
+      last !== undefined && (lines.length === maxNoteLines || widthOf((last + part).trim()) <= width);
+    lines.push(isAdded ? `${lines.pop()}${part}` : part);
+  }
+  return lines.map((line) => line.trim());
 }
 
 function cleanCell(cell: string): string {

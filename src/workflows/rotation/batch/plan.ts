@@ -20,6 +20,7 @@ import { existingKeys } from '../../../keys/selection/existing.ts';
 import { splitByIssuer } from '../../../keys/selection/issuer-entries.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { hasNamesake, nameKeyIn } from '../../../keys/selection/sources.ts';
+import { withGap } from '../../bootstrap/find.ts';
 import { findReplaceable } from '../kinds/kv-eligibility.ts';
 import { assertKeysFound, findWiderKeys, limitToKeys, unknownWordError } from '../leaks/keys.ts';
 import { findLaterRestarts } from '../leaks/later-restarts.ts';
@@ -193,7 +194,7 @@ async function findInScopes(
   { scopes, keys, isLeak }: BatchRequest,
 ): Promise<ScopeContents> {
   const { contexts, unreachable } = mountsToSearch(context, scopes);
-  const unmanaged = isLeak ? await findUnmanagedValues(context, scopes) : undefined;
+  const unmanaged = isLeak ? await findUnmanagedValues(context, scopes, keys) : undefined;
   const selections = withoutRepeatedRoles(contexts.map((each) => selectInMount(each, scopes)));
   const isMatched = (scope: FreezeScope): boolean =>
     unmanaged?.matched.has(scope) === true || selections.some(({ matched }) => matched.has(scope));
@@ -202,7 +203,9 @@ async function findInScopes(
   const empty = scopes.find((each) => !isMatched(each) && userOfScope(each) === undefined);
   if (empty !== undefined && unreachable.length === 0) {
     const [first = empty] = scopes;
-    throw isLeak && empty !== first ? await unknownWordError(contexts, first, empty) : emptyScopeError(empty);
+    const error =
+      isLeak && empty !== first ? await unknownWordError(contexts, first, empty) : emptyScopeError(empty);
+    throw withGap(error, unmanaged?.gap);
   }
   if (unmanaged === undefined) return { selections, others: [...unreachable] };
   const hidden = selections.reduce(
@@ -212,9 +215,10 @@ async function findInScopes(
   if (keys === undefined)
     return { selections, others: [...unreachable, ...listOthers(unmanaged, hidden)], unmanaged };
   const limited = await Promise.all(selections.map((each) => limitToKeys(each, keys)));
-  assertKeysFound(limited, { scopes, keys });
-  // Certificates, files and other stores have no keys in Vault.
-  const none = { ...unmanaged, left: [], objects: [], others: [], hidden: 0 };
+  const { steps, matched } = unmanaged.files;
+  assertKeysFound(limited, { scopes, keys }, matched);
+  // Certificates and other stores have no keys that the bot knows.
+  const none = { ...unmanaged, left: steps, objects: [], others: [], hidden: 0 };
   return { selections: limited, others: [...unreachable, ...listOthers(none, hidden)], unmanaged: none };
 }
 

@@ -28,6 +28,7 @@ import { mountsToSearch } from '../batch/mounts.ts';
 import { emptyScopeError, findWiderReadings, selectSecrets, type WiderReading } from '../batch/selection.ts';
 import { findFormerKeys } from './former-keys.ts';
 import { findUnmanagedValues } from './scope.ts';
+import type { LeakedFiles } from './sops-files.ts';
 
 export interface LeakScope {
   readonly scopes: readonly FreezeScope[];
@@ -78,7 +79,8 @@ async function findInScope(
 ): Promise<readonly KeyName[]> {
   const { contexts } = mountsToSearch(context, [scope]);
   const all = await Promise.all(contexts.map((each) => limitToKeys(selectInMount(each, [scope]), names)));
-  return names.filter((name) => all.some(({ found }) => found.includes(name)));
+  const inFiles = (await findUnmanagedValues(context, [scope])).files.matched.get(scope) ?? [];
+  return names.filter((name) => inFiles.includes(name) || all.some(({ found }) => found.includes(name)));
 }
 
 /**
@@ -232,8 +234,13 @@ export async function findWiderKeys(
 }
 
 /** Throws no-such-property unless each key is in a scope, and each scope has one of the keys. */
-export function assertKeysFound(selections: readonly KeySelection[], { scopes, keys = [] }: LeakScope): void {
-  const missing = keys.filter((key) => !selections.some(({ found }) => found.includes(key)));
+export function assertKeysFound(
+  selections: readonly KeySelection[],
+  { scopes, keys = [] }: LeakScope,
+  inFiles: LeakedFiles['matched'],
+): void {
+  const known = [...selections.flatMap(({ found }) => found), ...[...inFiles.values()].flat()];
+  const missing = keys.filter((key) => !known.includes(key));
   if (missing.length > 0) throw missingKeysError(scopes, missing, suggestKeys(missing, selections));
   const hasKey = (scope: FreezeScope, { context, paths, found }: KeySelection): boolean =>
     selectSecrets(context, scope).some(
@@ -244,7 +251,11 @@ export function assertKeysFound(selections: readonly KeySelection[], { scopes, k
           found.some((key: string) => key === name),
         ),
     );
-  const empty = scopes.find((scope) => !selections.some((each) => hasKey(scope, each)));
+  const empty = scopes.find(
+    (scope) =>
+      !selections.some((each) => hasKey(scope, each)) &&
+      !keys.some((key) => inFiles.get(scope)?.includes(key)),
+  );
   if (empty !== undefined) throw missingKeysError([empty], keys);
 }
 

@@ -26,6 +26,7 @@ import {
   isSameLeakedObject,
   type LeakedObjectName,
   LeakedObjects,
+  namespaceOfLeak,
 } from '../../../keys/leaks/leaked-objects.ts';
 import { leakedPathsOf } from '../../../keys/leaks/leaked-paths.ts';
 import type { Dated } from '../../../keys/metadata/dates.ts';
@@ -57,7 +58,7 @@ export function hasLeakToRecord(context: Context, { state, leakedRoles, leakedOb
 
 /** An object belongs to no mount, so a grant for any of them counts. */
 function mayReport(context: Context, leaked: LeakedRole | LeakedObjectName): boolean {
-  const namespace = namespaceOf(leaked.target);
+  const namespace = namespaceOfLeak(leaked);
   return 'kind' in leaked
     ? mountViews(context.fleet).some(({ permissions }) =>
         permissions.allows(context.actor, 'rotate', { namespace, path: leaked.path, isRepair: true }),

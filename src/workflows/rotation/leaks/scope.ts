@@ -13,8 +13,8 @@ import {
 } from '../../../core/names/locate.ts';
 import {
   formatObjectName,
+  type KeyName,
   Namespace,
-  namespaceOf,
   type QualifiedNamespace,
   ResourceName,
 } from '../../../core/names/names.ts';
@@ -25,10 +25,17 @@ import type { Reason } from '../../../core/reasons/reason.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { type FreezeScope, scopeParts } from '../../../engine/permissions/freeze-scope.ts';
 import { mountViews } from '../../../engine/views.ts';
-import type { LeakedObject, LeakedObjectName } from '../../../keys/leaks/leaked-objects.ts';
+import {
+  type LeakedObject,
+  type LeakedObjectName,
+  namespaceOfLeak,
+} from '../../../keys/leaks/leaked-objects.ts';
+import { type CatalogSource, describeGap, readCatalog } from '../../bootstrap/catalog.ts';
+import { encryptedSuffix } from '../../bootstrap/files.ts';
 import { suppliesAllValues } from '../batch/mounts.ts';
 import { isInScopeCluster, patternOf, userOfScope } from '../batch/selection.ts';
 import type { PlannedManualStep } from '../batch/state.ts';
+import { type LeakedFiles, selectLeakedFiles } from './sops-files.ts';
 
 export interface UnmanagedValues {
   /** The values that another command can replace. */
@@ -41,6 +48,13 @@ export interface UnmanagedValues {
   readonly matched: ReadonlySet<FreezeScope>;
   /** The number of selected objects that the actor may not see. */
   readonly hidden: number;
+}
+
+export interface UnmanagedScope extends UnmanagedValues {
+  /** The part of it that is in SOPS files. It is limited to the keys of the report. */
+  readonly files: LeakedFiles;
+  /** Says why some SOPS files may be missing. */
+  readonly gap: string | undefined;
 }
 
 /** An object that puts a value into a Kubernetes Secret. */
@@ -57,16 +71,29 @@ interface Source {
  * nothing. If the bot can't list one of these kinds, it reports that in `others`.
  */
 export async function findUnmanagedValues(
-  context: RequestContext,
+  context: RequestContext & CatalogSource,
   scopes: readonly FreezeScope[],
-): Promise<UnmanagedValues> {
-  const all = await Promise.all(clustersToSearch(context, scopes).map((each) => findInCluster(each, scopes)));
+  keys?: readonly KeyName[],
+): Promise<UnmanagedScope> {
+  const catalog = await readCatalog(context);
+  const files = selectLeakedFiles(context, catalog, { scopes, keys });
+  const all = await Promise.all(
+    clustersToSearch(context, scopes).map((each) => findInCluster(each, scopes, files.secrets)),
+  );
+  const gap = catalog.gaps.find(({ source }) => source === 'files');
+  const unchecked = gap && {
+    kind: '',
+    name: 'SOPS files',
+    reason: { code: 'sources-unchecked', error: gap.problem } as const,
+  };
   return {
-    left: all.flatMap(({ left }) => left),
+    files,
+    gap: gap && describeGap(gap),
+    left: [...files.steps, ...all.flatMap(({ left }) => left)],
     objects: all.flatMap(({ objects }) => objects),
-    others: all.flatMap(({ others }) => others),
-    matched: new Set(all.flatMap(({ matched }) => [...matched])),
-    hidden: all.reduce((sum, { hidden }) => sum + hidden, 0),
+    others: [...all.flatMap(({ others }) => others), ...(unchecked ? [unverifiableHolder(unchecked)] : [])],
+    matched: new Set([...files.matched.keys(), ...all.flatMap(({ matched }) => [...matched])]),
+    hidden: all.reduce((sum, { hidden }) => sum + hidden, files.hidden),
   };
 }
 
@@ -85,9 +112,11 @@ function clustersToSearch(
     .filter(({ cluster, view }) => !(cluster.health().unreachable ?? []).some((name) => name === view.focus));
 }
 
+/** `inFiles` names the Secrets that are recorded with their file instead. */
 async function findInCluster(
   context: RequestContext,
   scopes: readonly FreezeScope[],
+  inFiles: ReadonlySet<string>,
 ): Promise<UnmanagedValues> {
   const { permissions, actor, call, view } = context;
   const unchecked: OtherHolder[] = [];
@@ -105,7 +134,10 @@ async function findInCluster(
   ]);
   if (namespaces === undefined && scopes.some((scope) => literalNamespace(scope) === undefined))
     unchecked.push(namespacesUnknown);
-  const all = [...certificates, ...fromGit, ...listOtherStores(context, scopes, namespaces)];
+  const withoutFile = fromGit.filter(
+    ({ namespace, name }) => !inFiles.has(formatFullName(view, { namespace, name: name as ResourceName })),
+  );
+  const all = [...certificates, ...withoutFile, ...listOtherStores(context, scopes, namespaces)];
   const selected = scopes.map((scope) => [scope, all.filter(selectorOf(context, scope))] as const);
   const isVisible = ({ namespace }: Source): boolean => permissions.allows(actor, 'read', { namespace });
   const matching = selected.filter(([, sources]) => sources.some(isVisible));
@@ -131,12 +163,15 @@ async function findInCluster(
 
 /** Goes by the record alone, because the object may have been deleted since its leak was reported. */
 export function isObjectInScope(
-  { target, scopes }: Pick<LeakedObject, 'target' | 'scopes'>,
+  leak: Pick<LeakedObject, 'target' | 'scopes' | 'namespace' | 'file'>,
   scope: FreezeScope,
 ): boolean {
+  const { target, scopes, file } = leak;
   const { cluster, name } = locateName(noFocus, target);
+  const { namespace } = locate(noFocus, { namespace: namespaceOfLeak(leak) });
   const pattern = patternOf(scope);
-  const isNamed = pattern.test(name) || pattern.test(namespaceOf(name));
+  const paths = file === undefined ? [] : [file, file.replace(encryptedSuffix, '')];
+  const isNamed = [name, namespace, ...paths].some((each) => pattern.test(each));
   return scopes.includes(scope) || (isNamed && isInScopeCluster(scope, cluster));
 }
 

@@ -95,6 +95,9 @@ export async function finishWork(installation: Installation): Promise<void> {
   });
   await mergeAndApply(installation, pullRequests.adoption);
   await mergeAndApply(installation, pullRequests.encrypted);
+  await runOrThrow(installation, '/secret rotate home/restic --kind hex', robin);
+  await installation.approveAndMerge(installation.world.gitHost.pulls().length);
+  await eventually('the replaced file', () => hasJournal(installation, 'replace-file', 'closed'));
 }
 
 /** Call it last, because its pull request is never applied. Returns the Vault paths whose metadata records the work. */

@@ -177,6 +177,12 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       expect(await list('nested', nowhere)).toBeUndefined();
       expect(await forge.readFile(RepoPath.parse('nested/none.yaml'), commit, call)).toBeUndefined();
       expect(await forge.readFile(RepoPath.parse('nested/Z/three.yaml'), commit, call)).toBe('x: 1\n');
+
+      const blobs = new Map((await forge.listFiles(commit, call))?.map(({ path, blob }) => [path, blob]));
+      expect([...blobs.keys()]).toEqual(expect.arrayContaining(['README.md', 'nested/a/deep/er/two.yaml']));
+      expect(blobs.has('nested')).toBe(false);
+      expect(blobs.get('nested/b.yaml')).toBe(blobs.get('nested/Z/three.yaml'));
+      expect(blobs.get('nested/b.yaml')).not.toBe(blobs.get('README.md'));
     });
 
     test('reads a file of more than a megabyte only on request', async () => {

@@ -33,6 +33,8 @@ async function encrypted(harness: GitHarness, names: readonly string[]): Promise
 async function withFile(options: { readonly expiryDays?: number } = {}): Promise<GitHarness> {
   const harness = openGitHarness(options);
   harness.gitHost.put(file, await encrypted(harness, ['token']));
+  const list = file.replace('secret.sops', 'kustomization');
+  harness.gitHost.put(list, `${harness.gitHost.fileAt('main', list)}  - ./secret.sops.yaml\n`);
   return harness;
 }
 
@@ -69,7 +71,14 @@ function applied(harness: GitHarness): void {
   const inventory = [{ group: '', kind: 'Secret', ...objectName('media/jellyseerr') }];
   const path = 'kubernetes/apps/media/jellyseerr/app';
   harness.flux.sight = sightOf(
-    [kustomization('flux-system/jellyseerr', { path, decryption: { provider: 'sops' }, inventory })],
+    [
+      kustomization('flux-system/jellyseerr', {
+        path,
+        targetNamespace: 'media',
+        decryption: { provider: 'sops' },
+        inventory,
+      }),
+    ],
     [gitSource('flux-system/home-ops')],
   );
 }
@@ -110,7 +119,9 @@ describe('a change to an existing encrypted file', () => {
     await harness.follow(() => titleOf(harness).includes('approved by kim'));
     harness.gitHost.merge(1);
     applied(harness);
-    await harness.follow(() => titleOf(harness).startsWith('“smtp” in media/jellyseerr has been updated'));
+    await harness.follow(() => ['warning', 'success'].includes(lastOf(harness).state));
+    expect(lastOf(harness).state, shownText(lastOf(harness))).toBe('success');
+    expect(titleOf(harness)).toMatch(/^“smtp” in media\/jellyseerr has been updated/);
     expect(harness.gitHost.did.filter((did) => did.startsWith('open'))).toEqual([]);
     expect(harness.vault.writes).toEqual([]);
   });
@@ -130,7 +141,8 @@ describe('a change to an existing encrypted file', () => {
     expect(titleOf(harness)).toBe(
       'The change to “smtp” in media/jellyseerr is merged, but hasn’t taken effect yet',
     );
-    expect(shownText(lastOf(harness))).toContain('confirm that Flux applied the change');
+    expect(shownText(lastOf(harness))).toContain('Flux couldn’t apply flux-system/jellyseerr');
+    expect(shownText(lastOf(harness))).toContain('not verified');
   });
 
   test.each([

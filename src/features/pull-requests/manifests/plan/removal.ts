@@ -1,6 +1,7 @@
 /** Plans the removal of a whole object from the repository. */
 
 import { basename, dirname, join } from 'node:path/posix';
+import { ageKeyRunbook } from '../../../../core/formats/sops/summary.ts';
 import { listInProse } from '../../../../core/text.ts';
 import { notEditable, planRefused } from '../../../../repository/errors.ts';
 import { kustomizationNames } from '../../../../repository/kustomization.ts';
@@ -111,7 +112,7 @@ async function assertNotNeededByFlux(
     code: 'manifest-refused',
     activity: `removing the Secret ${target.namespace}/${secret}`,
     problem: `this Secret is required by ${listInProse(users)}`,
-    next: 'Switch Flux to a different Secret first.',
+    next: `Switch Flux to a different Secret first. To replace an age key, follow ${ageKeyRunbook}.`,
   });
 }
 

@@ -23,7 +23,8 @@ export async function endClosedProposal(context: PhaseContext): Promise<void> {
   }
   // The card says who closed the pull request: the bot if the proposal has expired, and otherwise a person.
   const isExpired = Date.parse(record.expiresAt) <= clock.now();
-  await messages.showFinal(record, closedCard(progress, isExpired ? record.expiresAt : undefined), call);
+  const card = closedCard(progress, isExpired ? record.expiresAt : undefined, record.edit !== undefined);
+  await messages.showFinal(record, card, call);
   await gitops.proposals.forget(stored, call);
 }
 

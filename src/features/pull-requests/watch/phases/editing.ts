@@ -1,13 +1,15 @@
 /** Follows a branch on which a person edits an encrypted file. */
 
 import { isKnownError } from '../../../../core/errors.ts';
-import { RepoPath } from '../../../../core/names/git.ts';
+import { ageKeyRunbook } from '../../../../core/formats/sops/summary.ts';
 import type { CommitId } from '../../../../core/names/names.ts';
 import { approvalContext, type Proposal } from '../../../../core/ports/git-host.ts';
 import { storedText } from '../../../../repository/notes.ts';
+import { findLeakedRecipient, readLeakedAgeKeys } from '../../../../workflows/bootstrap/age-key.ts';
 import type { StoredProposal } from '../../../../workflows/proposals/proposal.ts';
 import { showApproval } from '../../approval.ts';
 import { editCard, notPushedCard } from '../../edit-cards.ts';
+import { findExposure, readFileAt } from '../../encrypted/compare.ts';
 import { waitingCard } from '../waiting-cards.ts';
 import type { PhaseContext } from './context.ts';
 
@@ -26,6 +28,12 @@ export async function awaitPullRequest(context: PhaseContext): Promise<StoredPro
     const proposal = { number: pull.number, url: pull.url };
     return gitops.proposals.change(stored, { ...record, progress: { ...progress, proposal } }, call);
   }
+  const exposure = await findLeakProblem(context);
+  if (exposure !== undefined) {
+    await messages.showFinal(record, notPushedCard(progress, exposure), call);
+    await gitops.proposals.forget(stored, call);
+    return undefined;
+  }
   const head = await gitHost.head(branch, call);
   const problem = head && (await findPushedFileProblem(context, head));
   await messages.show(record, editCard(record, { expires, isPushed: head !== undefined, problem }), call);
@@ -34,13 +42,15 @@ export async function awaitPullRequest(context: PhaseContext): Promise<StoredPro
 }
 
 /**
- * Checks the file in a person's pull request. If it is missing or not fully encrypted, sets the approval status to
+ * Checks an encrypted file's pull request. If the file is missing, not fully encrypted or open to a leaked key, sets the approval status to
  * pending, explains why on the card, and returns true.
  */
 export async function blockIfExposed(context: PhaseContext, { head }: Proposal): Promise<boolean> {
   const { stored, gitHost, messages, call } = context;
   const { record } = stored;
-  const problem = record.edit && (await findPushedFileProblem(context, head));
+  if (record.progress.change !== 'edit') return false;
+  const pushed = head === record.commit ? undefined : await findPushedFileProblem(context, head);
+  const problem = pushed ?? (await findLeakProblem(context));
   if (problem === undefined) return false;
   const description = 'the encrypted file failed validation';
   await showApproval(gitHost, head, { context: approvalContext, state: 'pending', description }, call);
@@ -48,6 +58,16 @@ export async function blockIfExposed(context: PhaseContext, { head }: Proposal):
   await messages.show(record, waitingCard(progress, { problem }), call);
   await saveNote(context, problem);
   return true;
+}
+
+/** An age key may have been reported since the request. */
+async function findLeakProblem({ stored, records, call }: PhaseContext): Promise<string | undefined> {
+  const { encrypted, object } = stored.record;
+  const why = encrypted && findLeakedRecipient(await readLeakedAgeKeys(records, call), encrypted.recipients);
+  return (
+    why &&
+    `A new value isn’t safe in ${object.path}, because ${why}. Treat any value that was pushed as leaked. Follow ${ageKeyRunbook}, and then ask again.`
+  );
 }
 
 /**
@@ -67,16 +87,20 @@ async function saveNote({ stored, gitops, call }: PhaseContext, problem: string)
  * commit the file in plaintext, and its values stay in the Git history even after another push.
  */
 async function findPushedFileProblem(
-  { stored, gitHost, gitops, memory, call }: PhaseContext,
+  { stored, gitHost, memory, call }: PhaseContext,
   head: CommitId,
 ): Promise<string | undefined> {
   if (memory.encryptedAt === head) return undefined;
-  const { kind, path, ...target } = stored.record.object;
+  const {
+    object: { path },
+    encrypted,
+  } = stored.record;
   try {
-    const text = await gitHost.readFile(RepoPath.parse(path), head, call);
-    if (text === undefined)
+    const file = await readFileAt(gitHost, path, head, call);
+    if (file === undefined)
       return `${path} is missing from the branch. Restore the file, or close the pull request.`;
-    const problem = gitops.manifests.encryptionProblem(text, { kind, target });
+    const base = encrypted?.base ?? (await gitHost.head(gitHost.base, call));
+    const problem = findExposure(base && (await readFileAt(gitHost, path, base, call)), file);
     if (problem !== undefined)
       return `The pushed version of ${path} is invalid, because ${problem}. If a value was pushed in plaintext, treat it as leaked. Replace it, encrypt the file with sops, and push again.`;
     memory.encryptedAt = head;

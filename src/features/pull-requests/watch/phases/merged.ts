@@ -91,7 +91,8 @@ export async function awaitApprovedMerge(
   } = revision?.state === 'followed' ? revision.record : record;
   // Saving `merged` frees the secret's name for another proposal, and lets people enter the missing values.
   const accepted = { ...final, progress: { ...final.progress, approval, merged }, merged: commit, expiresAt };
-  return gitops.proposals.change(stored, accepted, call);
+  const encrypted = record.encrypted && { ...record.encrypted, mergedAt: pull.endedAt };
+  return gitops.proposals.change(stored, { ...accepted, encrypted }, call);
 }
 
 interface MergedEdit {

@@ -10,6 +10,7 @@ import type {
   StoredProposal,
 } from '../../../../workflows/proposals/proposal.ts';
 import { type ApprovalStatus, firstApproval, readApproval, showApproval } from '../../approval.ts';
+import { withFreshBaselines } from '../../encrypted/baselines.ts';
 import type { ProposalPhase } from '../../phase.ts';
 import { findUnapprovedEdit } from '../../revisions/approval.ts';
 import { readRevision } from '../../revisions/follow.ts';
@@ -58,7 +59,14 @@ export async function followOpenPullRequest(
   }
   const revised = await readEdit(context, record, pull);
   const { approval, ...problems } = await updateApproval(context, { ...record, revised }, pull);
-  const updated: ProposalRecord = { ...record, progress: { ...record.progress, approval }, revised };
+  const encrypted =
+    record.encrypted && (await withFreshBaselines({ ...context.ports, clock, call }, record.encrypted));
+  const updated: ProposalRecord = {
+    ...record,
+    progress: { ...record.progress, approval },
+    revised,
+    encrypted,
+  };
   const card = waitingCard(revisedProgress(updated), {
     revised,
     expires: updated.expiresAt,

@@ -195,6 +195,6 @@ describe('without a usable rule', () => {
     expect([fault.message, fault.activity, fault.problem, fault.next].join(' ')).not.toMatch(
       /age-secret-key-1/i,
     );
-    expect(fault.next).toContain('sops rotate');
+    expect(fault.next).toContain('runbooks/age-key.md');
   });
 });

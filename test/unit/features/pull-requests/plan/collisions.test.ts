@@ -155,9 +155,10 @@ describe('a new secret that something else already creates', () => {
   test('lets a person edit the encrypted file that Flux applies it from, wherever that is', async () => {
     const harness = openGitHarness();
     const path = 'kubernetes/flux/github.sops.yaml';
+    const sealed = '"ENC[AES256_GCM,data:eA==,iv:eA==,tag:eA==,type:str]"';
     harness.gitHost.put(
       path,
-      'apiVersion: v1\nkind: Secret\nmetadata: {name: deploy-key, namespace: media}\ndata: {a: "ENC[AES256_GCM,data:x]"}\nsops: {mac: x}\n',
+      `apiVersion: v1\nkind: Secret\nmetadata: {name: deploy-key, namespace: media}\ndata: {a: ${sealed}}\nsops: {mac: ${sealed}}\n`,
     );
     apply(harness, 'kubernetes/flux', applied('Secret', 'media/deploy-key'));
     const card = await harness.ask(encrypted);

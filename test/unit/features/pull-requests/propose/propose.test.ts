@@ -279,23 +279,30 @@ describe('a key pair', () => {
     },
   );
 
-  test('that is encrypted in Git shows its recipient, and never leaks its identity', async () => {
+  test('that is encrypted in Git shows its public key, and never leaks its private key', async () => {
     const harness = openGitHarness();
-    const line = 'secret new media/jellyseerr sops --category bootstrap --kind age';
+    const line = 'secret new media/jellyseerr deploy --category bootstrap --kind ssh';
     const card = await harness.ask(line);
     const text = harness.gitHost.fileAt(
       branchOf(harness),
       'kubernetes/apps/media/jellyseerr/app/secret.sops.yaml',
     );
-    expect(text).toMatch(/^ +sops\.agekey: ENC\[/m);
-    expect(text).toMatch(/^ +sops\.pub: ENC\[/m);
-    expect(JSON.stringify(card.fields)).toMatch(/Public key \(sops\.pub\)".*"age1[a-z0-9]{58}"/);
+    expect(text).toMatch(/^ +deploy: ENC\[/m);
+    expect(text).toMatch(/^ +deploy\.pub: ENC\[/m);
+    expect(JSON.stringify(card.fields)).toMatch(/Public key \(deploy\.pub\)".*"ssh-ed25519 /);
     const everywhere = JSON.stringify([
       harness.gitHost.texts,
       harness.messages,
       [...harness.leases.stored.values()],
     ]);
-    expect(everywhere).not.toContain('AGE-SECRET-KEY-1');
+    expect(everywhere).not.toContain('PRIVATE KEY');
+  });
+
+  test('for age is refused in Git, because Flux takes such a key for its own', async () => {
+    const harness = openGitHarness();
+    const card = await harness.ask('secret new media/jellyseerr sops --category bootstrap --kind age');
+    expect(JSON.stringify(card)).toContain('runbooks/age-key.md');
+    expect(harness.gitHost.did).toEqual([]);
   });
 
   test('is refused if it would overwrite another requested key', async () => {

@@ -1,0 +1,85 @@
+/** The questions of `secret leaked` about SOPS files: which recipient has leaked, and what is still unreplaced. */
+
+import { botCommand, type SuggestedArguments } from '../../../src/core/cards/bot-command.ts';
+import type { Card } from '../../../src/core/cards/card.ts';
+import { commandExample } from '../../../src/core/cards/message.ts';
+import { errorBeforeChange } from '../../../src/core/errors.ts';
+import { ageKeyRunbook, isAgeRecipient } from '../../../src/core/formats/sops/summary.ts';
+import { count, listKeys, nameOrCount } from '../../../src/core/text.ts';
+import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import type { LeakedObject } from '../../../src/keys/leaks/leaked-objects.ts';
+import { readCatalog } from '../../../src/workflows/bootstrap/catalog.ts';
+import { findRemains } from '../../../src/workflows/bootstrap/leaks.ts';
+import type { BatchPlan } from '../../../src/workflows/rotation/batch/state.ts';
+import { nameLeakedObject } from '../../../src/workflows/todo/leaked-objects.ts';
+
+/** Only asks if the report is about nothing else. A wider one mustn't wait, so it records every recipient. */
+export function recipientQuestion(
+  { state, manual, leakedObjects }: BatchPlan,
+  args: SuggestedArguments<'secret leaked'> & { readonly scopes: readonly string[] },
+): Card | undefined {
+  const [first, second] = leakedObjects;
+  const isOneKey = leakedObjects.every(({ kind, target }) => kind === 'age-key' && target === first?.target);
+  const isAlone = state.rotations.length === 0 && manual.length === leakedObjects.length;
+  if (first === undefined || second === undefined || !isOneKey || !isAlone) return undefined;
+  if (args.scopes.some(isAgeRecipient)) return undefined;
+  return {
+    state: 'info',
+    title: `Which recipient belongs to the age key ${first.target}?`,
+    lines: [
+      [
+        'Chatelaine never sees the key. To print its recipient, run ',
+        { code: 'age-keygen -y KEY_FILE' },
+        '.',
+      ],
+      ...leakedObjects.map(({ role = '', opens = [] }) => [
+        '• ',
+        { code: role },
+        ` opens ${count(opens.length, 'file')}`,
+      ]),
+      'Nothing has been recorded yet.',
+    ],
+    actions: leakedObjects.slice(0, 5).map(({ role = '' }) => ({
+      label: `${role.slice(0, 12)}…${role.slice(-6)}`,
+      command: botCommand('secret leaked', { ...args, scopes: [...args.scopes, role] }),
+    })),
+  };
+}
+
+/**
+ * Throws bad-argument if a file shows that a leaked value wasn't replaced. Otherwise returns what the person should
+ * know before they confirm.
+ */
+export async function checkReplacedFiles(
+  context: CommandContext,
+  leaks: readonly LeakedObject[],
+): Promise<readonly string[]> {
+  const comparable = leaks.filter(({ ciphertexts, opens }) => (ciphertexts ?? opens) !== undefined);
+  if (comparable.length === 0) return [];
+  const catalog = await readCatalog(context);
+  return comparable.flatMap((leak) => {
+    const remains = findRemains(catalog, leak);
+    if (remains === undefined) return `Couldn’t read the repository to compare ${nameLeakedObject(leak)}.`;
+    if (remains.isUnreplaced) throw unreplaced(leak, remains.names);
+    return remains.names.length === 0
+      ? []
+      : `These keys in ${leak.target} haven’t changed since the report: ${listKeys(remains.names)}.`;
+  });
+}
+
+function unreplaced(leak: LeakedObject, names: readonly string[]): Error {
+  const { kind, target } = leak;
+  const [problem, step] =
+    kind === 'age-key'
+      ? [`${nameLeakedObject(leak)} still opens ${nameOrCount(names, 'file')}`, `Finish ${ageKeyRunbook}`]
+      : [
+          `the ciphertext of ${listKeys(names)} in ${target} hasn’t changed since the report, so the file still has the leaked value`,
+          `Replace it with ${commandExample('secret rotate', { target })}`,
+        ];
+  return errorBeforeChange({
+    code: 'bad-argument',
+    activity: `closing the leak in ${target}`,
+    problem,
+    next: `${step}. If the report was a mistake, use \`--withdraw\`.`,
+  });
+}

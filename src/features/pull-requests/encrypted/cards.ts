@@ -1,0 +1,188 @@
+/** The cards of the operation that follows the merge of an encrypted file. */
+
+import { blockingPodLines, excusedRestartLines } from '../../../changes/delivery/cards/pods.ts';
+import { findProblem } from '../../../changes/delivery/cards/problems.ts';
+import { consumerSteps, otherSteps } from '../../../changes/delivery/cards/progress.ts';
+import { consumerHolder, deliveryInventory } from '../../../changes/delivery/inventory.ts';
+import { isBroken, isHeldForRepair } from '../../../changes/delivery/state.ts';
+import { visibilityFor, visibleState } from '../../../changes/delivery/visible-state.ts';
+import { hiddenHolderLines, unusedSecretLines } from '../../../changes/verdict/inventory-cards.ts';
+import { cardStateOf, isSettled, verdictOf } from '../../../changes/verdict/verdict.ts';
+import { botCommand } from '../../../core/cards/bot-command.ts';
+import { type Card, capitalise, formatMarkup, sentence, type Text } from '../../../core/cards/card.ts';
+import { adviceLine } from '../../../core/cards/error-card.ts';
+import { ageKeyRunbook } from '../../../core/formats/sops/summary.ts';
+import { count, listKeys, nameKeys } from '../../../core/text.ts';
+import type { OperationStatus } from '../../../engine/operation.ts';
+import type { StepProgress } from '../../../workflows/proposals/proposal.ts';
+import { lacksApproval } from '../../../workflows/proposals/unapproved-merges.ts';
+import { delayNotice, unapprovedWarning, unfinishedTitle, withdrawnCard } from '../apply/cards.ts';
+import { applyInventory } from '../apply/inventory.ts';
+import { wasWithdrawn } from '../apply/withdrawal.ts';
+import {
+  changedSubject,
+  describeProposed,
+  describeStep,
+  describeUndone,
+  proposalCard,
+  verbFor,
+} from '../cards.ts';
+import type { MergedFile, ReplaceState } from './state.ts';
+import { applyByHandLines, manualCauses, restartByHandLines } from './steps.ts';
+
+type Content = Pick<Card, 'state' | 'title' | 'lines'>;
+
+export function replaceCard(stored: ReplaceState, status: OperationStatus): Card {
+  if (wasWithdrawn(stored.progress)) return withdrawnCard(stored.progress);
+  const whole = { ...stored, progress: { ...stored.progress, live: liveStep(stored, status) } };
+  const canSee = visibilityFor(whole, status);
+  const state = visibleState(whole, canSee);
+  const { progress } = state;
+  const steps = [...consumerSteps(state.consumers), ...otherSteps(state.others)];
+  const withSteps = (card: Card): Card => ({ ...card, steps: [...(card.steps ?? []), ...steps] });
+  if (status.phase === 'working') return withSteps(proposalCard(progress, workingContent(state)));
+  const inventory = [...applyInventory(whole), ...deliveryInventory(whole)];
+  const verdict = verdictOf(inventory);
+  const { title, lines = [] } = conclude(
+    state,
+    status,
+    verdict.verifiedWorkloads,
+    verdict.closed !== undefined,
+  );
+  return withSteps(
+    proposalCard(progress, {
+      state: status.fault === undefined ? cardStateOf(verdict) : 'warning',
+      title,
+      lines: [
+        ...(lacksApproval(progress) ? [unapprovedWarning] : []),
+        ...lines,
+        ...excusedRestartLines(state.consumers),
+        ...unusedSecretLines(inventory, canSee),
+        ...hiddenHolderLines(inventory, canSee),
+      ],
+      actions: [{ label: 'Status', command: botCommand('secret status', { target: progress.target }) }],
+    }),
+  );
+}
+
+/** The step that stands for the file's values. It is only done if Flux has applied each one that was requested. */
+function liveStep({ merged, readers }: ReplaceState, { phase }: OperationStatus): StepProgress | undefined {
+  if (merged === undefined || (phase === 'working' && readers.length === 0)) return undefined;
+  if (readers.length === 0) return { state: 'skipped', text: 'not verified' };
+  return doubtsOf(merged).length === 0
+    ? {
+        state: 'done',
+        text: 'the applied file has new ciphertext, but Chatelaine can’t read the Secret itself',
+      }
+    : { state: 'unverifiable', text: 'the applied file may not have a new, safe value for every key' };
+}
+
+function doubtsOf({ unchanged, isUncompared, isExposed }: MergedFile): readonly string[] {
+  return [
+    ...(unchanged.length > 0 ? [`The merge has no new value for ${listKeys(unchanged)}.`] : []),
+    ...(isUncompared
+      ? ['Chatelaine doesn’t know the earlier file, so it can’t tell whether a value changed.']
+      : []),
+    ...(isExposed
+      ? [`A leaked age key opens this file, so treat the new value as leaked too. Follow ${ageKeyRunbook}.`]
+      : []),
+  ];
+}
+
+function workingContent({ progress, readers, consumers }: ReplaceState): Content {
+  if (progress.applied?.state === 'waiting') return delayNotice(progress);
+  const step = readers.length === 0 ? 'merged, now applying' : 'applied, now checking its workloads';
+  return {
+    state: 'working',
+    title: `${describeProposed(progress)}: ${step}`,
+    lines: blockingPodLines(consumers),
+  };
+}
+
+const endings: Readonly<Record<NonNullable<MergedFile['ending']>, string>> = {
+  unchanged:
+    'The pull request was merged, but it changed no encrypted value. Nothing was restarted. To replace the value, run the command again.',
+  damaged:
+    'The merged file is missing, damaged or has a value in plaintext. Revert the merge, and treat any such value as leaked.',
+  'age-key': `This file holds an age key. Don’t apply it until you have followed ${ageKeyRunbook}, or Flux can’t decrypt the other files.`,
+};
+
+function conclude(
+  state: ReplaceState,
+  { fault }: OperationStatus,
+  verified: number,
+  isComplete: boolean,
+): Omit<Content, 'state'> {
+  const { progress, merged, readers } = state;
+  const stopped = fault === undefined ? [] : [formatMarkup(sentence(fault.problem)), adviceLine(fault)];
+  if (merged === undefined)
+    return {
+      title: unfinishedTitle(progress),
+      lines: [...stopped, 'Once the change is applied, restart its workloads.'],
+    };
+  if (merged.ending !== undefined)
+    return { title: describeUndone(progress), lines: [endings[merged.ending]] };
+  if (readers.length === 0)
+    return {
+      title: unfinishedTitle(progress),
+      lines: [...stopped, ...doubtsOf(merged), ...remainingSteps(state, merged)],
+    };
+  if (isComplete && fault === undefined)
+    return {
+      title: updatedTitle(state),
+      lines: verified === 0 ? [] : [`The new value is live in ${count(verified, 'workload')}.`],
+    };
+  const { title, lines = [] } = describeIncomplete(state, merged);
+  return { title, lines: [...stopped, ...lines] };
+}
+
+function updatedTitle({ progress }: ReplaceState): string {
+  return `${changedSubject(progress)} ${verbFor(progress, 'has', 'have')} been updated`;
+}
+
+function describeIncomplete(state: ReplaceState, merged: MergedFile): Omit<Content, 'state'> {
+  const { progress } = state;
+  const problem = findProblem({ ...state, readers: [] }, nameKeys(progress.properties) || 'value');
+  const caveat =
+    lacksApproval(progress) && doubtsOf(merged).length === 0
+      ? `${updatedTitle(state)}, but without an approval`
+      : undefined;
+  return {
+    title:
+      problem?.title ??
+      caveat ??
+      `The change to ${changedSubject(progress)} is applied, but not fully verified`,
+    lines: [
+      ...doubtsOf(merged),
+      ...(problem?.why ? [problem.why] : []),
+      ...otherClusterLines(state),
+      ...remedies(state),
+    ],
+  };
+}
+
+function remainingSteps(state: ReplaceState, { manual, shape, users }: MergedFile): readonly Text[] {
+  const { applied } = state.progress;
+  const isByHand = manual === 'unconfirmed' || manual === 'skipped';
+  return [
+    ...(applied === undefined || applied.state === 'skipped' ? [] : [describeStep(applied)]),
+    ...(manual === undefined ? [] : [`${capitalise(manualCauses[manual])}.`]),
+    ...otherClusterLines(state),
+    ...(isByHand ? applyByHandLines(state.object.path, shape) : []),
+    ...restartByHandLines(users),
+  ];
+}
+
+function otherClusterLines({ progress: { otherClusters = [] } }: ReplaceState): readonly Text[] {
+  return otherClusters.filter(({ state }) => state !== 'done').map(describeStep);
+}
+
+function remedies(state: ReplaceState): readonly Text[] {
+  const { consumers, progress } = state;
+  if (isBroken(state))
+    return [
+      `To go back to the previous value, revert pull request #${progress.proposal?.number}, and restart the workload once Flux has applied that.`,
+    ];
+  const open = consumers.filter((each) => !isSettled(consumerHolder(each)));
+  return [...blockingPodLines(open), ...restartByHandLines(open.filter((each) => !isHeldForRepair(each)))];
+}

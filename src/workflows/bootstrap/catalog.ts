@@ -1,0 +1,192 @@
+/** Lists the bootstrap secrets of every cluster, from the repository's files and the deployers' inventories. */
+
+import { type Call, within } from '../../core/async/call.ts';
+import { attempt } from '../../core/async/interruption.ts';
+import { untilAborted } from '../../core/async/promises.ts';
+import { timeoutSignal } from '../../core/async/timer.ts';
+import type { ChatelaineError } from '../../core/errors.ts';
+import { qualifiedName } from '../../core/names/locate.ts';
+import { everyNamespace, formatObjectName } from '../../core/names/names.ts';
+import type { Deployments } from '../../core/ports/deployer.ts';
+import { clusterViews, type ViewName } from '../../core/ports/fleet.ts';
+import { compareNames, count } from '../../core/text.ts';
+import { uniqueBy } from '../../core/unique-by.ts';
+import type { Context, Fleet } from '../../engine/operation.ts';
+import { isAgeKeyName } from './age-key.ts';
+import type { FileListing, RepositoryFile, SopsFiles } from './files.ts';
+import { findPlacements, type PlacedSecret } from './placements.ts';
+import type { BootstrapSecret } from './secret.ts';
+
+export interface CatalogSource extends Pick<Context, 'fleet' | 'gitHost' | 'actor' | 'call' | 'clock'> {
+  readonly gitops?: { readonly sopsFiles: SopsFiles } | undefined;
+}
+
+export interface BootstrapCatalog {
+  /** Sorted by name. It includes those that the actor may not see. */
+  readonly secrets: readonly BootstrapSecret[];
+  /** Absent without a Git host, or if it couldn't be read. */
+  readonly listing: FileListing | undefined;
+  readonly gaps: readonly CatalogGap[];
+}
+
+export interface CatalogGap {
+  readonly source: 'files' | 'inventory';
+  readonly problem: string;
+  /** Set if every later attempt will have the same gap, such as for lack of a permission in the cluster. */
+  readonly isLasting?: boolean;
+}
+
+export function describeGap({ source, problem }: CatalogGap): string {
+  return `Couldn’t ${source === 'files' ? 'list every SOPS file' : 'check which SOPS files are deployed'}: ${problem}.`;
+}
+
+/** A view would rather be incomplete than late. A command that is about a file waits longer, and so does a script. */
+const waitsMs = { brief: 3_000, full: 20_000 };
+
+/** In the bot, a read continues for the next command after its own has stopped waiting. */
+const backgroundMs = 120_000;
+
+/** As long as `list` keeps the dates from Vault. */
+const reuseMs = 60_000;
+
+const recent = new WeakMap<Fleet, { readonly catalog: BootstrapCatalog; readonly at: number }>();
+
+/** Reads both sources now. A source that fails is a gap. */
+export async function readCatalog(source: CatalogSource, waitMs = waitsMs.full): Promise<BootstrapCatalog> {
+  const { fleet, clock } = source;
+  const at = clock.monotonic();
+  const [files, ...clusters] = await Promise.all([
+    readFiles(source, waitMs),
+    ...clusterViews(fleet).map((view) => readCluster(source, view, waitMs)),
+  ]);
+  const { listing } = files;
+  const placed = clusters.map((each) => ({
+    ...each,
+    placements: each.deployments && findPlacements(each.deployments, listing),
+  }));
+  const isApplied = ({ path }: RepositoryFile): boolean =>
+    placed.some(({ placements }) => placements?.applied.has(path));
+  const secrets = placed.flatMap(({ placements, ...cluster }) => {
+    // A file that no cluster is known to apply is listed once.
+    const own = (listing?.files ?? []).filter(
+      (file) => placements?.applied.has(file.path) || (cluster.view.focus === fleet.home && !isApplied(file)),
+    );
+    const entries = own.map((file) => entryOfFile(file, placements?.applied.get(file.path) ?? []));
+    return inCluster(cluster, entries, placements?.withoutFile ?? []);
+  });
+  const gaps = [files, ...clusters].flatMap(({ gap }) => gap ?? []);
+  const catalog = { secrets: secrets.toSorted((a, b) => compareNames(a.name, b.name)), listing, gaps };
+  if (gaps.every(({ isLasting }) => isLasting)) recent.set(fleet, { catalog, at });
+  else recent.delete(fleet);
+  return catalog;
+}
+
+/**
+ * For a view that has other work: starts reading, and returns a function to call when that work is done. A catalog
+ * from the last minute is used again, unless the Git host has shown by then that the branch has moved.
+ */
+export function prefetchCatalog(source: CatalogSource): () => Promise<BootstrapCatalog> {
+  const { fleet, clock, actor } = source;
+  const waitMs = actor.surface === 'slack' ? waitsMs.brief : waitsMs.full;
+  const known = recent.get(fleet);
+  const usable = known !== undefined && clock.monotonic() - known.at < reuseMs ? known : undefined;
+  const check = async ({ catalog }: NonNullable<typeof usable>): Promise<BootstrapCatalog> => {
+    const { listing, gap } = await readFiles(source, waitMs, () => recent.delete(fleet));
+    if (listing === catalog.listing) return catalog;
+    recent.delete(fleet);
+    return gap && !listing ? { ...catalog, gaps: [gap] } : readCatalog(source, waitMs);
+  };
+  const fresh = usable === undefined ? readCatalog(source, waitMs) : check(usable);
+  // The caller may fail or finish without asking for it.
+  fresh.catch(() => undefined);
+  return async () => (usable !== undefined && recent.get(fleet) === usable ? usable.catalog : fresh);
+}
+
+async function readFiles(
+  { gitHost, gitops, actor, call }: CatalogSource,
+  waitMs: number,
+  onMoved?: () => void,
+): Promise<{ readonly listing?: FileListing; readonly gap?: CatalogGap }> {
+  if (gitHost === undefined || gitops === undefined) return {};
+  return attempt(call, async () => {
+    const listing = await within(call, waitMs, 'listing the SOPS files', (limited) => {
+      const own: Call =
+        actor.surface === 'slack' ? { ...call, signal: timeoutSignal(backgroundMs) } : limited;
+      return untilAborted(gitops.sopsFiles.read(gitHost, own, onMoved), limited.signal);
+    });
+    if (listing.unsupported === 0) return { listing };
+    const problem = `Chatelaine doesn’t accept the path of ${count(listing.unsupported, 'file')}`;
+    return { listing, gap: { source: 'files', problem, isLasting: true } as const };
+  }).recover((error) => ({ gap: gapOf('files', error) }));
+}
+
+interface Cluster {
+  readonly view: ViewName;
+  readonly deployments: Deployments | undefined;
+  readonly gap?: CatalogGap;
+}
+
+function readCluster({ fleet, call }: CatalogSource, view: ViewName, waitMs: number): Promise<Cluster> {
+  const { deployer } = fleet.viewOf(view);
+  return attempt(call, async () => ({
+    view,
+    deployments: await within(call, waitMs, 'reading the inventory', (each) => deployer.deployments(each)),
+  })).recover((error) => ({ view, deployments: undefined, gap: gapOf('inventory', error) }));
+}
+
+function gapOf(source: CatalogGap['source'], { code, problem }: ChatelaineError): CatalogGap {
+  const isSlow = source === 'files' && code === 'deadline-passed';
+  return {
+    source,
+    problem: isSlow ? 'the Git host hasn’t returned them yet, so try again in a moment' : problem,
+    isLasting: code === 'kubernetes-denied',
+  };
+}
+
+type Entry = Pick<BootstrapSecret, 'namespace' | 'path' | 'file' | 'problem' | 'secrets'>;
+
+function entryOfFile({ path, summary }: RepositoryFile, applied: readonly PlacedSecret[]): Entry {
+  if ('problem' in summary) return { path, problem: summary.problem, secrets: [], namespace: everyNamespace };
+  const unlisted = summary.secrets.filter(({ name }) => applied.every((each) => each.name !== name));
+  const secrets = [
+    ...applied,
+    ...unlisted.flatMap(({ namespace, name }) => (namespace ? { namespace, name } : [])),
+  ];
+  const [only = everyNamespace, another] = new Set([
+    ...secrets.map(({ namespace }) => namespace),
+    ...unlisted.map(({ namespace = everyNamespace }) => namespace),
+  ]);
+  return { path, file: summary, secrets, namespace: another === undefined ? only : everyNamespace };
+}
+
+/** Adds the Secrets without a file, such as an age key that was created by hand, and names each entry. */
+function inCluster(
+  { view, deployments }: Cluster,
+  ofFiles: readonly Entry[],
+  withoutFile: readonly PlacedSecret[],
+): readonly BootstrapSecret[] {
+  const ageKeys = (deployments?.decryptionSecrets() ?? []).map(({ secret }) => secret);
+  const ageKeyNames = new Set(ageKeys.map(formatObjectName));
+  const files = Map.groupBy(
+    ofFiles.flatMap(({ secrets }) => uniqueBy(secrets, formatObjectName)),
+    formatObjectName,
+  );
+  const others = uniqueBy([...withoutFile, ...ageKeys], formatObjectName)
+    .filter((each) => !files.has(formatObjectName(each)))
+    .map((each): Entry => ({ namespace: each.namespace, secrets: [each] }));
+  return [...ofFiles, ...others].map((entry) => {
+    const names = [...new Set(entry.secrets.map(formatObjectName))];
+    const [first = ''] = names;
+    const isNamed =
+      entry.namespace !== everyNamespace && names.length === 1 && files.get(first)?.length === 1;
+    return {
+      ...entry,
+      name: qualifiedName({ cluster: view.focus, name: isNamed ? first : (entry.path ?? first) }),
+      view,
+      deployments,
+      isAgeKey:
+        names.some((name) => ageKeyNames.has(name)) ||
+        (entry.file?.values ?? []).some(({ key }) => isAgeKeyName(key)),
+    };
+  });
+}

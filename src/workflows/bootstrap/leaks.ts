@@ -1,0 +1,115 @@
+/** Describes the leak of a bootstrap secret for its record, and compares that record with the files as they are now. */
+
+import { keysOf } from '../../core/formats/sops/summary.ts';
+import { locateName, noFocus, qualifiedNamespace } from '../../core/names/locate.ts';
+import { everyNamespace, formatObjectName } from '../../core/names/names.ts';
+import type { Fleet } from '../../engine/operation.ts';
+import type { LeakedObject, LeakedObjectName } from '../../keys/leaks/leaked-objects.ts';
+import type { BootstrapCatalog } from './catalog.ts';
+import type { FileListing } from './files.ts';
+import { type BootstrapSecret, usersOf } from './secret.ts';
+
+/** A record has to fit into a Lease. */
+const maxStored = 500;
+
+function placeOf({
+  name,
+  view,
+  namespace,
+  path,
+}: BootstrapSecret): Pick<LeakedObjectName, 'target' | 'namespace' | 'file'> {
+  return { target: name, namespace: qualifiedNamespace({ cluster: view.focus, namespace }), file: path };
+}
+
+/** `keys` is undefined if the whole file has leaked. */
+export function leakOfFile(
+  fleet: Fleet,
+  secret: BootstrapSecret,
+  keys: readonly string[] | undefined,
+): LeakedObjectName {
+  const leaked = (secret.file?.values ?? []).filter(({ key }) => keys?.includes(key) ?? true);
+  return {
+    kind: locateName(noFocus, secret.name).name === secret.path ? 'encrypted-file' : 'sops-file',
+    ...placeOf(secret),
+    workloads: usersOf(fleet, secret)?.slice(0, maxStored),
+    ciphertexts: leaked.slice(0, maxStored).map(({ digest }) => digest),
+  };
+}
+
+/** `secret` is absent for a key that is kept elsewhere, such as that of Talos. `recipient` is absent if it is unknown. */
+export function leakOfAgeKey(
+  catalog: BootstrapCatalog,
+  secret: BootstrapSecret | undefined,
+  recipient: string | undefined,
+): LeakedObjectName {
+  return {
+    kind: 'age-key',
+    ...(secret ? placeOf(secret) : { target: recipient ?? '', namespace: everyNamespace }),
+    role: recipient,
+    opens: recipient === undefined ? undefined : filesFor(catalog, recipient).slice(0, maxStored),
+  };
+}
+
+export function filesFor({ listing }: BootstrapCatalog, recipient: string): readonly string[] {
+  return (listing?.files ?? []).flatMap(({ path, summary }) =>
+    'recipients' in summary && summary.recipients.includes(recipient) ? path : [],
+  );
+}
+
+/**
+ * The recipients that may belong to an age key. The bot can't derive that from a key that it never sees, but every file
+ * that Flux decrypts with the key lists it.
+ */
+export function candidateRecipients({ secrets }: BootstrapCatalog, key: BootstrapSecret): readonly string[] {
+  const names = key.secrets.map(formatObjectName);
+  const units = new Set(
+    key.deployments
+      ?.decryptionSecrets()
+      // If its own name is encrypted, the file may be that of any key.
+      .filter(({ secret }) => names.length === 0 || names.includes(formatObjectName(secret)))
+      .map(({ unit }) => formatObjectName(unit)),
+  );
+  const decrypted = secrets.filter(
+    (each) =>
+      each.view.focus === key.view.focus &&
+      each.secrets.some(({ unit }) => unit && units.has(formatObjectName(unit))),
+  );
+  const recipientsOf = (some: readonly BootstrapSecret[]): readonly string[] => [
+    ...new Set(some.flatMap(({ file }) => file?.recipients ?? [])),
+  ];
+  const known = recipientsOf([...decrypted, key]);
+  return known.length > 0 ? known : recipientsOf(secrets);
+}
+
+export interface Remains {
+  /** The keys that still have their leaked ciphertext, or for an age key, the files that it still opens. */
+  readonly names: readonly string[];
+  /** Whether that shows that the leak is still open. A report of a whole file may cover keys that aren't secret. */
+  readonly isUnreplaced: boolean;
+}
+
+/** Undefined if the files couldn't be read. Nothing here can show that a value was replaced. */
+export function findRemains(catalog: BootstrapCatalog, leak: LeakedObject): Remains | undefined {
+  if (catalog.listing === undefined) return undefined;
+  if (leak.kind === 'age-key') {
+    const names = leak.role === undefined ? [] : filesFor(catalog, leak.role);
+    return { names, isUnreplaced: names.length > 0 };
+  }
+  return findLeakedValues(catalog.listing, leak);
+}
+
+function findLeakedValues({ files }: FileListing, leak: LeakedObject): Remains {
+  const leaked = new Set(leak.ciphertexts);
+  // The file may have been moved.
+  const [file] = files.flatMap(({ summary }) =>
+    'values' in summary && summary.values.some(({ digest }) => leaked.has(digest)) ? summary : [],
+  );
+  const { same = [], changed = [] } = Object.groupBy(file?.values ?? [], ({ digest }) =>
+    leaked.has(digest) ? 'same' : 'changed',
+  );
+  const isWhole = same.length >= leaked.size || changed.length === 0;
+  return {
+    names: keysOf({ values: same }),
+    isUnreplaced: same.length > 0 && (isWhole || leak.keys !== undefined),
+  };
+}

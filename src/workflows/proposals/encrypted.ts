@@ -1,0 +1,35 @@
+/** What a proposal stores about its change to an existing encrypted file. */
+
+import { z } from 'zod';
+import { ConsumerProgress } from '../../changes/delivery/state.ts';
+import { CommitId, Namespace, ResourceName } from '../../core/names/names.ts';
+
+export const ChangedSecret = z.strictObject({
+  namespace: Namespace,
+  name: ResourceName,
+  keys: z.array(z.string()).readonly(),
+});
+
+export type ChangedSecret = z.infer<typeof ChangedSecret>;
+
+/** Why the workloads are left to a person. */
+export const HandoverCause = z.enum(['unconfirmed', 'skipped', 'shared', 'substituted']);
+
+export type HandoverCause = z.infer<typeof HandoverCause>;
+
+export const maxBaselines = 30;
+
+export const EncryptedChange = z.strictObject({
+  /** The commit that has the file as it was before. */
+  base: CommitId,
+  /** The file's age recipients at that commit. */
+  recipients: z.array(z.string()).readonly(),
+  secrets: z.array(ChangedSecret).readonly(),
+  manual: HandoverCause.optional(),
+  /** The workloads that Reloader or Flux updates, as they were at the last check before the merge. */
+  baselines: z.array(ConsumerProgress).max(maxBaselines).optional(),
+  /** By the Git host's clock. */
+  mergedAt: z.string().max(60).optional(),
+});
+
+export type EncryptedChange = z.infer<typeof EncryptedChange>;

@@ -85,10 +85,22 @@ export function alertsWhileOpen(
   );
 }
 
-export function noticeAlert({ id, card }: Notice, context: AlertContext): Alert {
-  const incident = labelOf(context.installations[0], id, card.requestId);
-  const alert = newAlert({ alertname: noticeName, severity: 'warning', incident }, context.now, context);
-  return continued(alert, card, context);
+/** `sentAt` is set if the notice was sent before. It is then only sent again if Alertmanager has forgotten it early. */
+export function noticeAlerts(
+  { id, card }: Notice,
+  sentAt: number | undefined,
+  firing: readonly Alert[],
+  context: AlertContext,
+): readonly Alert[] {
+  if (sentAt !== undefined && context.now - sentAt >= noticeLifetimeMs) return [];
+  const incident = labelOf(id, card.requestId, context.installations[0]);
+  if (sentAt !== undefined && firing.some(({ labels }) => labels['incident'] === incident)) return [];
+  const alert = newAlert(
+    { alertname: noticeName, severity: 'warning', incident },
+    sentAt ?? context.now,
+    context,
+  );
+  return [continued(alert, card, context)];
 }
 
 export function isNotice({ labels }: Alert): boolean {

@@ -16,7 +16,7 @@ import {
   isNotice,
   jobLabel,
   labelOf,
-  noticeAlert,
+  noticeAlerts,
   untracked,
 } from './alerts.ts';
 import type { Notice, Notices } from './notices.ts';
@@ -43,7 +43,8 @@ const retryMs = 3_000;
 export class AlertSender {
   readonly #alertmanager: Alertmanager;
   readonly #options: SenderOptions;
-  readonly #sentNotices = new WeakSet<Notice>();
+  /** When each notice was first sent, by Alertmanager's clock. */
+  readonly #sentNotices = new WeakMap<Notice, number>();
   #sent = '';
   #dueAt = Number.NEGATIVE_INFINITY;
   #problem: string | undefined;
@@ -94,29 +95,26 @@ export class AlertSender {
   }
 
   #hasNews(): boolean {
-    return this.#unsentNotices().length > 0 || summarise(this.#options.reports()) !== this.#sent;
-  }
-
-  #unsentNotices(): readonly Notice[] {
-    return this.#options.notices.all.filter((each) => !this.#sentNotices.has(each));
+    const { notices, reports } = this.#options;
+    return notices.all.some((each) => !this.#sentNotices.has(each)) || summarise(reports()) !== this.#sent;
   }
 
   async #send(call: Call): Promise<void> {
     const { labels, render, installation, owner } = this.#options;
     const { alerts: firing, now } = await this.#alertmanager.list(jobLabel, call);
     // Read after the wait, in which this pod may have lost the leadership.
-    const [reports, notices] = [this.#options.reports(), this.#unsentNotices()];
+    const [reports, notices] = [this.#options.reports(), this.#options.notices.all];
     const installations = [labelOf(installation() ?? owner), labelOf(owner)] as const;
     const context = { now, labels, render, installations };
     const alerts = [
       ...this.#incidentAlerts(reports, firing, context),
       ...(reports.isComplete ? expiredNotices(firing, context) : []),
-      ...notices.map((each) => noticeAlert(each, context)),
+      ...notices.flatMap((each) => noticeAlerts(each, this.#sentNotices.get(each), firing, context)),
     ];
     if (alerts.length > 0) await this.#alertmanager.post(alerts, call);
     this.#sent = summarise(reports);
     this.#ended = new Set(reports.incidents.filter(({ isOver }) => isOver).map(idOf));
-    for (const each of notices) this.#sentNotices.add(each);
+    for (const each of notices) this.#sentNotices.set(each, this.#sentNotices.get(each) ?? now);
   }
 
   #incidentAlerts(

@@ -51,6 +51,7 @@ export function monitorMembers(
       }),
     }),
     record: { ...memberRecord, instance },
+    stepOf: (_, { peers }) => (peers.every(({ healthy }) => healthy) ? undefined : 'check-node'),
     cards: {
       incident: (_, incident) =>
         withVaultAndCluster(

@@ -161,3 +161,12 @@ test('an end and a notice wait for Alertmanager, and the notice ends without cla
   expect(pod.sender.problems()).toEqual([]);
   expect(await world.pass(200)).toEqual(['end warning: A notice has expired. Its problem may remain.']);
 });
+
+test('a restarted Alertmanager gets a notice again, but only within its hour', async () => {
+  const { addPod, pass, firing } = openWorld();
+  addPod().notices.add({}, { state: 'warning', title: 'not rotated' });
+  await pass(1800);
+  firing.clear();
+  expect(await pass(60)).toEqual(['start warning: not rotated']);
+  expect(await pass(3600)).toEqual([expect.stringContaining('has expired')]);
+});

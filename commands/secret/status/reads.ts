@@ -20,6 +20,7 @@ import {
 } from '../../../src/changes/lost/wording.ts';
 import { expiryLines } from '../../../src/changes/write/version-expiry.ts';
 import { type Field, mentionActor, type Text } from '../../../src/core/cards/card.ts';
+import { adviceLine } from '../../../src/core/cards/error-card.ts';
 import { quoted } from '../../../src/core/cards/message.ts';
 import { type ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import { KeyName, type VaultPath } from '../../../src/core/names/names.ts';
@@ -179,9 +180,11 @@ async function unreadPath(
       facts: { ...facts, missingKeys: missing },
     };
   }
+  const cause = `Can’t read ${where}${inVault(context)}: ${error.problem}.`;
   return {
     ...nothing,
-    line: `Can’t read ${where}${inVault(context)}: ${error.problem}.`,
+    // The lines about a loss have their own way back.
+    line: isGone && lost === undefined ? [`${cause} `, ...adviceLine(error)] : cause,
     missing: [],
     known: false,
   };

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { errorBeforeChange } from '../../../../../src/core/errors.ts';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
 import { fault } from '../../../../support/fake-vault.ts';
 import { openHarness, shownText } from '../../../../support/harness.ts';
@@ -57,6 +58,25 @@ describe('secret status', () => {
     expect(card.state).toBe('warning');
     expect(card.title).toBe('Can’t tell whether media/jellyfin is up to date');
     expect(wordsOf(card)).toContain('Can’t read kv/media/jellyfin: Vault is sealed.');
+  });
+
+  test('says how to restore a deleted version that no Secret has', async () => {
+    const harness = openHarness();
+    const ready = { status: 'False', reason: 'SecretSyncedError', message: 'failed' };
+    harness.cluster.add(
+      externalSecret('media/back', ['media/back#token'], {
+        ready,
+        refreshTime: undefined,
+        secretHolds: undefined,
+      }),
+    );
+    harness.vault.put('media/back', { token: 'x' });
+    const problem = 'the latest version was deleted';
+    harness.vault.fails.set(
+      'metadata',
+      errorBeforeChange({ code: 'vault-deleted', activity: 'reading', problem, next: 'Undelete it.' }),
+    );
+    expect(wordsOf(await harness.ask('secret status media/back'))).toContain(`${problem}. Undelete it.`);
   });
 
   test('names keys that are missing from Vault, and how to set them', async () => {

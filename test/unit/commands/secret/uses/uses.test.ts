@@ -1,10 +1,19 @@
 import { describe, expect, test } from 'vitest';
 import type { KeyName } from '../../../../../src/core/names/names.ts';
 import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
+import { fault } from '../../../../support/fake-vault.ts';
 import { mediaPerson, openHarness, shownText } from '../../../../support/harness.ts';
 import { expectUntouched } from '../../../../support/read-card.ts';
 
 describe('secret uses', () => {
+  test('answers for a path whose newest version is deleted', async () => {
+    const harness = openHarness();
+    harness.vault.fails.set('keys', fault('vault-deleted'));
+    const card = await harness.ask('secret uses media/jellyfin');
+    expect(card.title).toContain('media/jellyfin is used by ');
+    expect(shownText(card)).toContain('Couldn’t read the key names');
+  });
+
   test('shows ExternalSecrets, workloads and planned restarts without changing anything', async () => {
     const harness = openHarness();
     harness.cluster.run(workload('media/sidecar', { restartedBy: { who: 'reloader' } }), 'jellyfin');

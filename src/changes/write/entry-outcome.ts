@@ -78,7 +78,13 @@ export function refusedOutcome(error: unknown): ValueOutcome {
   };
 }
 
-const passingCodes: readonly string[] = [...transientCodes, 'vault-login', 'already-at-work', 'frozen'];
+const passingCodes: readonly string[] = [
+  ...transientCodes,
+  'vault-login',
+  'already-at-work',
+  'frozen',
+  'not-permitted',
+];
 
 function mayPass({ code }: { readonly code: string }): boolean {
   return passingCodes.includes(code);

@@ -58,3 +58,8 @@ export async function requestCheck(
     if ((await proposals.change(stored, { ...stored.record, checkRequestedAt }, call)) !== undefined) return;
   }
 }
+
+/** The ID of the operation that applies a proposal. It is the same on every bot pod, so only one can be started. */
+export function idAfterMerge(id: string): string {
+  return `${id}a`;
+}

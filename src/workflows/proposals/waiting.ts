@@ -6,17 +6,20 @@ import type { Link, Text } from '../../core/cards/card.ts';
 import type { Section } from '../../core/cards/sections.ts';
 import type { Actor } from '../../core/names/names.ts';
 import type { ResultEntry, ResultFacts } from '../../core/result/schema.ts';
+import { type JournalState, readJournalState } from '../../engine/journal/entry.ts';
 import type { View } from '../../engine/operation.ts';
-import { generatedSources, keyNamesOf } from '../../keys/values/sources.ts';
+import type { RecordStore } from '../../engine/records/records.ts';
+import { generatedSources, keyNamesOf, userProvidedNames } from '../../keys/values/sources.ts';
 import { lateApprovalLine } from './approval-wording.ts';
 import { changeWords, type ProposalRecord, proposalSubject } from './proposal.ts';
 import type { ProposalServices } from './services.ts';
-import { scanProposals } from './stored-proposals.ts';
+import { idAfterMerge, scanProposals } from './stored-proposals.ts';
 import { visibleProposals } from './views.ts';
 
 interface Viewer extends View {
   readonly actor: Actor;
   readonly call: Call;
+  readonly records: RecordStore;
   readonly gitops?: Pick<ProposalServices, 'proposals'> | undefined;
   readonly noSigningKey?: unknown;
 }
@@ -39,24 +42,39 @@ export async function findWaitingPullRequests(
   viewer: Viewer,
   isWanted: (record: ProposalRecord) => boolean,
 ): Promise<WaitingPullRequests> {
-  const { actor, call, gitops, noSigningKey } = viewer;
+  const { actor, call, records, gitops, noSigningKey } = viewer;
   return attempt(call, async (): Promise<WaitingPullRequests> => {
     const { readable } = await scanProposals(noSigningKey === undefined ? gitops : undefined, call);
-    const found = visibleProposals(viewer, actor, readable).filter(isWanted).flatMap(pullRequestOf);
-    return { found: found.toSorted((a, b) => a.number - b.number) };
+    const applyOf = async ({ id, merged }: ProposalRecord): Promise<JournalState> =>
+      merged === undefined ? 'missing' : readJournalState(records, idAfterMerge(id), call);
+    const wanted = visibleProposals(viewer, actor, readable).filter(isWanted);
+    const found = await Promise.all(wanted.map(async (each) => pullRequestOf(each, await applyOf(each))));
+    return { found: found.flat().toSorted((a, b) => a.number - b.number) };
   }).recover(({ problem }) => ({ found: [], problem }));
 }
 
-function pullRequestOf(record: ProposalRecord): WaitingPullRequests['found'] {
+/** The record stays until the operation that applies the merge has ended, whose state is `apply`. */
+function pullRequestOf(record: ProposalRecord, apply: JournalState): WaitingPullRequests['found'] {
   const { progress, merged } = record;
   const { proposal, target, approval, closed } = progress;
-  if (proposal === undefined || closed === true) return [];
+  if (proposal === undefined || closed === true || apply === 'closed') return [];
   const isApproved = approval?.state === 'done' || approval?.state === 'skipped';
   const beforeMerge = isApproved ? 'merge' : 'approval';
   const afterMerge = merged === undefined ? 'attention' : 'values';
   const waitsFor = progress.merged === undefined ? beforeMerge : afterMerge;
-  const lines = linesAbout(record, proposal.number, states[waitsFor]);
+  const lines = linesAbout(record, proposal.number, describeState(record, waitsFor, apply));
   return [{ ...proposal, target, waitsFor, lines, withheld: withheldKeys(record) }];
+}
+
+function describeState(
+  { sources }: ProposalRecord,
+  waitsFor: keyof typeof states,
+  apply: JournalState,
+): string {
+  const needsNoValue = apply === 'open' || userProvidedNames(sources).length === 0;
+  return waitsFor === 'values' && needsNoValue
+    ? 'is merged, and has yet to be verified in the cluster'
+    : states[waitsFor];
 }
 
 function linesAbout(

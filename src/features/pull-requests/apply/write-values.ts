@@ -133,7 +133,7 @@ async function writeGenerated(
   // A path that this proposal creates must end up with a single version. So if an earlier attempt may already have
   // written it, no new values are generated.
   const { sources, progress } = context.state;
-  const keepsValues = progress.properties.length > keyNamesOf(sources).length;
+  const keepsValues = progress.reusesPath === true || progress.properties.length > keyNamesOf(sources).length;
   const isFirst = change === 'new' && generated.length === sources.length && !keepsValues;
   const values =
     isFirst && (await mayHaveWritten(context, path))

@@ -76,7 +76,7 @@ import {
   storedKeys,
   withoutKept,
 } from './repeated-request.ts';
-import { readBase } from './repository.ts';
+import { assertNoRemovalHeld, readBase } from './repository.ts';
 import { reservedWarnings } from './reserved-paths.ts';
 import { type Facts, stateForChange } from './state.ts';
 
@@ -95,6 +95,7 @@ export async function planNewSecret(
   const { category, directory } = request;
   assertMayRequest(context, request, target);
   const { commit: base, snapshot } = await readBase(context, gitops, target);
+  await assertNoRemovalHeld(context, gitops, target);
   const former = await formerPaths(context, request, target);
   const newPath = isStoredInVault(category)
     ? await chooseNewPath(context, gitops, {
@@ -115,7 +116,7 @@ export async function planNewSecret(
   await assertNamespaceExists(context, gitops, snapshot, { target, category, directory });
   await assertNameIsFree(context, snapshot, { kind: kindByCategory[category], target });
   const inVault = path && { target, path, sources: request.sources };
-  const kept = await checkPath(context, inVault, former);
+  const { kept, reusesPath } = await checkPath(context, inVault, former);
   // Check this before choosing a directory, which can fail too. If Flux already uses a Secret with this name, the
   // error should say that it exists.
   if (category === 'bootstrap')
@@ -140,6 +141,7 @@ export async function planNewSecret(
     target,
     path,
     kept,
+    reusesPath,
     base,
     plan,
     login,
@@ -203,22 +205,22 @@ export function placeholdersFor(sources: readonly ValueSource[]): SecretValues {
 const otherClusterAdvice =
   ' If another cluster uses this path, you can share its values by copying its ExternalSecret in your own pull request. To use separate values, set a different `gitops.secretPath` for this cluster.';
 
-/** Throws if the path is taken. Returns the requested keys that it has kept from an earlier secret with this name. */
+/** Throws if the path is taken. If an earlier secret with this name has left it, returns the requested keys that it has. */
 async function checkPath(
   context: PlanningContext,
   request: RequestedValues | undefined,
   former: readonly VaultPath[],
-): Promise<readonly KeyName[]> {
-  if (request === undefined) return [];
+): Promise<{ readonly kept: readonly KeyName[]; readonly reusesPath?: true }> {
+  if (request === undefined) return { kept: [] };
   const { vault, call } = context;
   const { path } = request;
   const isOwn =
     (await isRepeatedRequest(context, request)) || (former.includes(path) && (await isUnused(context, path)));
   const metadata = isOwn ? await readMetadataIfAny(vault, path, call) : undefined;
   const kept = metadata && (await keysToKeep(context, request, metadata));
-  if (kept !== undefined) return kept;
+  if (kept !== undefined) return { kept, reusesPath: true };
   await assertPathIsFree(context, path, sharingAdvice(context, request));
-  return [];
+  return { kept: [] };
 }
 
 /** Throws if a kept value can't be used as it is. Returns nothing if there is no value to keep. */
@@ -385,13 +387,15 @@ function stateForNewSecret(
     readonly base: ProposeState['base'];
     readonly plan: ManifestChange;
     readonly login: PlannedUser | undefined;
+    readonly reusesPath: true | undefined;
   },
 ): ProposeState {
-  const { request, target, path, kept, base, plan, login } = planned;
+  const { request, target, path, kept, base, plan, login, reusesPath } = planned;
   const { category, reason, dnsNames } = request;
   const [keys, sources] = [describeProposedKeys(request.sources, kept), withoutKept(request.sources, kept)];
   const facts: Facts = { change: 'new', target, category, plan, keys, path, reason };
   const state = stateForChange(context, category === 'certificate' ? { ...facts, dnsNames } : facts, base, {
+    reusesPath,
     database: login && formatObjectName(login.database),
     written: path && sources.length > 0 ? plannedWrite(sources, `${context.vault.mount}/${path}`) : undefined,
   });

@@ -11,6 +11,7 @@ import { baseBranch, type GitHost } from '../../../core/ports/git-host.ts';
 import type { Context } from '../../../engine/operation.ts';
 import { rejectedError } from '../../../engine/records/rejected.ts';
 import type { RepositoryReader, RepositorySnapshot } from '../../../repository/manifests.ts';
+import { approvalComment } from '../../../workflows/proposals/approval-wording.ts';
 import { type ProposalServices, requireGitHost } from '../../../workflows/proposals/services.ts';
 import { qualifiedTarget } from '../../../workflows/proposals/views.ts';
 import { pullRequestFor } from '../rejected-proposals.ts';
@@ -74,6 +75,26 @@ export async function assertNotProposed(
       activity: `planning a change to ${name}`,
       problem: `@${record.actor.name} has already requested a change to ${name} in pull request #${proposal.number}`,
       next: `See ${proposal.url}`,
+    });
+  }
+}
+
+/** Threat: the removal is approved later, and then takes the new secret for the one that it has to remove. */
+export async function assertNoRemovalHeld(
+  { call }: Pick<Context, 'call'>,
+  gitops: Pick<ProposalServices, 'proposals' | 'view' | 'fleet'>,
+  target: PlainObjectName,
+): Promise<void> {
+  const name = qualifiedTarget(gitops, {}, formatFullName(gitops.view, target));
+  for (const { record } of await gitops.proposals.list(call)) {
+    const { progress, unapproved, merged } = record;
+    const isHeld = progress.change === 'remove' && unapproved !== undefined && merged === undefined;
+    if (!isHeld || qualifiedTarget(gitops, record, progress.target) !== name) continue;
+    throw errorBeforeChange({
+      code: 'manifest-exists',
+      activity: `planning a change to ${name}`,
+      problem: `the removal of ${name} in pull request #${progress.proposal?.number} was merged, but isn’t approved yet`,
+      next: `Ask an approver to comment \`${approvalComment(unapproved)}\` on it, and then run this command again.`,
     });
   }
 }

@@ -3,8 +3,8 @@
 import { sentence } from '../../../core/cards/card.ts';
 import { adviceLine } from '../../../core/cards/error-card.ts';
 import { type ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { idAfterMerge } from '../../../workflows/proposals/stored-proposals.ts';
 import { describeProposed, proposalCard } from '../cards.ts';
-import { idAfterMerge } from './options.ts';
 import { notifyOnce, type PhaseContext } from './phases/context.ts';
 
 /** A shorter outage isn't worth an edit. A refused token is shown at once, because waiting won't fix it. */

@@ -55,6 +55,14 @@ export function unapprovedEditMerge(
   };
 }
 
+export function revertedMerge(base: string): MergeProblem {
+  return {
+    what: `the change is no longer in ${base}`,
+    next: 'Someone reverted it. Run the command again if you still need this change.',
+    isFinal: true,
+  };
+}
+
 /** Describes an edit that the bot can't follow, or can't read yet. Undefined for any other. */
 export function unfollowedEdit(revision: Revision | undefined): MergeProblem | undefined {
   if (revision === undefined || !('error' in revision)) return undefined;

@@ -7,7 +7,8 @@ import { ChatelaineError, fallBackOn, isKnownError } from '../../../core/errors.
 import type { MessageRef } from '../../../core/ports/surface.ts';
 import { cardInView } from '../../../engine/views.ts';
 import type { ProposalRecord, StoredProposal } from '../../../workflows/proposals/proposal.ts';
-import { idAfterMerge, type ProposalWatchOptions } from './options.ts';
+import { idAfterMerge } from '../../../workflows/proposals/stored-proposals.ts';
+import type { ProposalWatchOptions } from './options.ts';
 import { waitingCard } from './waiting-cards.ts';
 
 type MessageOptions = Pick<
@@ -72,7 +73,12 @@ export class ProposalMessages {
   async updateHoldMessage(record: ProposalRecord, card: Card, call: Call): Promise<void> {
     if (record.holdMessage === undefined) return;
     await this.#options.surface
-      .update(record.holdMessage, this.#fullCard(record, card), { final: false, reopen: true }, call)
+      .update(
+        record.holdMessage,
+        this.#fullCard(record, card),
+        { final: false, reopen: true, isUrgent: true },
+        call,
+      )
       .catch(fallBackTo(undefined, call));
   }
 

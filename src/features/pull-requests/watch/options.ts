@@ -95,8 +95,3 @@ export function isDueToExpire(
 ): boolean {
   return Date.parse(expiresAt) <= clock.now() && isQuiet?.() !== true;
 }
-
-/** The ID of the operation that applies a proposal. It is the same on every bot pod, so only one can be started. */
-export function idAfterMerge(id: string): string {
-  return `${id}a`;
-}

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Lease } from '../../../../src/core/ports/leases.ts';
-import { idAfterMerge } from '../../../../src/features/pull-requests/watch/options.ts';
+import { idAfterMerge } from '../../../../src/workflows/proposals/stored-proposals.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
 import { type GitHarness, openGitHarness } from '../../../support/git-harness.ts';
 import { shownText } from '../../../support/harness.ts';

@@ -365,6 +365,7 @@ describe('removing a key', () => {
     const harness = openGitHarness();
     const card = await harness.ask('secret remove media/jellyfin api-key --confirm');
     expect(JSON.stringify(card)).toContain('would have no keys left');
+    expect(JSON.stringify(card)).toContain('"/secret remove media/jellyfin"');
     expect(harness.gitHost.did).toEqual([]);
   });
 });

@@ -7,6 +7,7 @@ import { externalSecret } from '../../../support/fake-cluster.ts';
 import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { type GitHarness, openGitHarness, readByName } from '../../../support/git-harness.ts';
 import { admin, grant, shownText, syncPerson } from '../../../support/harness.ts';
+import { waitingSecret } from '../first-values/new-app.ts';
 
 /* What was merged goes on in Vault only if somebody other than the requester (ada on the Git host) has approved it. */
 
@@ -235,4 +236,38 @@ test('a merge that no one approves in time expires without a write', async () =>
   await harness.follow(async () => (await harness.proposals.list(call)).length === 0);
   expect(titleOf(harness)).toBe('Add another-key to media/jellyfin: merged, but not approved in time');
   expect(harness.vault.writes).toEqual([]);
+});
+
+test('a held removal ends once it is reverted, without advice to destroy the values', async () => {
+  const harness = await proposed('secret remove media/jellyfin --confirm');
+  harness.gitHost.merge(1, 'ada');
+  await lookedAt(harness);
+  harness.gitHost.put('kubernetes/apps/media/jellyfin/app/externalsecret.yaml', readByName);
+  await harness.follow(() => titleOf(harness).includes('no longer in main'));
+  expect(shownText(cardOf(harness))).not.toContain('metadata delete');
+});
+
+test.each(['ada', 'kim'])(
+  'a new secret that %s has merged stops waiting once one of its keys is taken out',
+  async (by) => {
+    const harness = await proposed('secret new media/jellyseerr cookie DB_PORT');
+    harness.gitHost.merge(1, by);
+    await lookedAt(harness);
+    const file = 'kubernetes/apps/media/jellyseerr/app/externalsecret.yaml';
+    harness.gitHost.put(
+      file,
+      readByName.replaceAll('jellyfin', 'jellyseerr').replaceAll('api-key', 'DB_PORT'),
+    );
+    await harness.follow(() => titleOf(harness).includes('no longer in main'));
+    expect(harness.vault.secrets.has('media/jellyseerr')).toBe(false);
+  },
+);
+
+test('the old values of an app are still found while its pull request waits', async () => {
+  const harness = await proposed('secret new media/jellyseerr SESSION_SECRET');
+  harness.vault.put('old/jellyseerr', { SESSION_SECRET: 'x' });
+  harness.cluster.add(waitingSecret('media/jellyseerr', ['media/jellyseerr#SESSION_SECRET']));
+  const text = shownText(await harness.ask('secret new media/jellyseerr'));
+  expect(text).toContain('gets its first values from a pull request');
+  expect(text).toContain('may already be at kv/old/jellyseerr');
 });

@@ -65,6 +65,15 @@ describe('a pull request that is waiting', () => {
     expect(shownText(await harness.ask('secret todo'))).toContain('is merged, and is waiting for a value');
   });
 
+  test('isn’t said to need a value while its merge is applied', async () => {
+    const harness = await proposed('secret new media/jellyfin cookie --kind typed');
+    harness.gitHost.merge(1);
+    await harness.follow(() => [...harness.replies.keys()].some((name) => name.endsWith('needs values')));
+    harness.vault.overwrite('media/jellyfin', { 'api-key': 'a', cookie: 'b' });
+    await harness.follow(() => [...harness.leases.stored.keys()].some((name) => /^op-.{8}a$/.test(name)));
+    expect(shownText(await harness.ask('secret todo'))).not.toContain('waiting for a value');
+  });
+
   test.each(['secret status media/jellyseerr', 'secret todo'])(
     'is hidden in %s from someone without access',
     async (line) => {

@@ -1,6 +1,7 @@
 /** Changes which keys an existing ExternalSecret syncs, preserving the file's formatting. */
 
 import { isSeq, type YAMLSeq } from 'yaml';
+import { say, suggest } from '../../../../core/cards/message.ts';
 import { replaceAllAsGo } from '../../../../core/formats/go-regexp.ts';
 import { templateActions } from '../../../../core/formats/go-template.ts';
 import { namesInAction, quoteIfWord, templateLiteral } from '../../../../core/text.ts';
@@ -42,6 +43,8 @@ import {
 
 /** One ExternalSecret in a file, together with the Vault path that an edit concerns. */
 export interface EditTarget extends ObjectInFile {
+  /** The ExternalSecret, as a command names it. */
+  readonly name: string;
   /** Whether a remote key refers to the Vault path. */
   readonly readsPath: (key: string) => boolean;
   /** Returns the keys known to exist in Vault at a remote key. */
@@ -319,12 +322,12 @@ export function usesOnlyName(template: string, name: string): boolean {
   return rest.length === 0 && template.trim() === action && inputs?.length === 1 && usesName(action, name);
 }
 
-export function lastKeyRefused({ file }: EditTarget, key: string): Error {
+export function lastKeyRefused({ file, name }: EditTarget, key: string): Error {
   return planRefused({
     code: 'manifest-refused',
     activity: `removing ${key} from ${file}`,
     problem: 'the secret would have no keys left',
-    next: 'Remove the whole secret instead.',
+    next: say`To remove the whole secret instead, run ${suggest('secret remove', { target: name })}`,
   });
 }
 

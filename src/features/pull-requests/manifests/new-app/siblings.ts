@@ -70,9 +70,11 @@ async function declarationIn(
   sibling: Sibling,
 ): Promise<DeclaredSibling | undefined> {
   const { kind, name, namespace } = unitObject(sibling.unit.id);
+  // Many namespaces can have an app of this name.
+  const isOwn = (path: string): number => Number(path.includes(sibling.namespace ?? ''));
   const named = (await pathsBuilt(repository, parent)).files
     .filter(({ path }) => path.includes(sibling.app))
-    .toSorted((a, b) => a.path.length - b.path.length);
+    .toSorted((a, b) => isOwn(b.path) - isOwn(a.path) || a.path.length - b.path.length);
   for (const { path, namespace: fromAbove } of named.slice(0, maxFilesPerSibling)) {
     const text = (await readText(repository, path)) ?? '';
     const object = objectsIn(text, fromAbove).find(

@@ -1,5 +1,6 @@
 /** Plans edits to an existing ExternalSecret. */
 
+import { formatObjectName } from '../../../../core/names/names.ts';
 import { formatKey, inferConventions, parseKey } from '../../../../repository/conventions.ts';
 import { HelmRefusal } from '../../../../repository/errors.ts';
 import { writeFlowYaml } from '../../../../repository/formatting.ts';
@@ -105,6 +106,7 @@ async function locateToEdit(
   const target = {
     file: file.path,
     documentIndex: object.documentIndex,
+    name: formatObjectName(change.target),
     readsPath: (key: string) => parseKey(key, settings.mount) === change.path,
     keysReadAt: (key: string) => change.existing?.get(parseKey(key, settings.mount)) ?? [],
     substituted: located.survey.covering?.substitute !== undefined,

@@ -10,15 +10,18 @@ import { existingKeyNames } from '../../../../keys/selection/existing.ts';
 import { pathStateOf } from '../../../../keys/state/path.ts';
 import { userProvidedNames } from '../../../../keys/values/sources.ts';
 import type { StoredProposal } from '../../../../workflows/proposals/proposal.ts';
+import { findChangeAt } from '../../apply/change-in-git.ts';
 import { applyCommit, describeManualApply } from '../../apply/deploy-commit.ts';
 import { findDeployTarget } from '../../apply/deploy-target.ts';
 import { missingValues } from '../../apply/write-values.ts';
 import { pullRequestLinks } from '../../cards.ts';
 import type { ProposalPhase } from '../../phase.ts';
 import {
+  abandonedMergeCard,
   awaitingDeployerCard,
   awaitingValuesCard,
   awaitingVaultCard,
+  revertedMerge,
   valuesNeededCard,
   valuesNeededComment,
 } from '../merge-cards.ts';
@@ -46,8 +49,26 @@ export async function awaitValues(
   }
   const missing = (await missingValues(vault, record, call)) ?? [];
   if (missing.length === 0) return (await isUnconfirmed(context)) ? undefined : stored;
+  if (missing.length === userProvidedNames(record.sources).length && (await wasTakenBack(context, commit))) {
+    const card = abandonedMergeCard(record.progress, revertedMerge(context.gitHost.base), undefined);
+    await messages.showFinal(record, card, call);
+    await context.gitops.proposals.forget(stored, call);
+    return undefined;
+  }
   await ((await ensureDeployed(context, commit)) ? askForValues(context, missing) : showDeploying(context));
   return undefined;
+}
+
+/** Whether a later commit has taken out one of the keys, or the whole ExternalSecret. Its file may only have moved. */
+async function wasTakenBack(context: PhaseContext, commit: CommitId): Promise<boolean> {
+  const { stored, gitHost, cluster, secretSync, call } = context;
+  const { object, progress } = stored.record;
+  const head = await gitHost.head(gitHost.base, call);
+  if (head === undefined || head === commit) return false;
+  const change = { object, commit, progress: { ...progress, change: 'add' as const } };
+  const presence = await findChangeAt(gitHost, change, head, call);
+  if (presence !== 'no-file') return presence === 'reverted';
+  return cluster.health().ready && secretSync.externalSecret(object) === undefined;
 }
 
 /** Whether a `set` request has yet to learn if the newest version has its value, or has left that version undelivered. */

@@ -16,6 +16,7 @@ import type {
 } from '../../../../workflows/proposals/proposal.ts';
 import type { ProposalServices } from '../../../../workflows/proposals/services.ts';
 import { lacksApproval, recordUnapprovedMerge } from '../../../../workflows/proposals/unapproved-merges.ts';
+import { isWithdrawn } from '../../apply/change-in-git.ts';
 import { type ApprovalStatus, firstApproval, readApproval } from '../../approval.ts';
 import { destroyCommand } from '../../cards.ts';
 import type { ProposalPhase } from '../../phase.ts';
@@ -34,6 +35,7 @@ import {
   heldMergeCard,
   heldMergeNotice,
   type MergeProblem,
+  revertedMerge,
   unapprovedEditMerge,
   unapprovedMerge,
   unfollowedEdit,
@@ -183,37 +185,46 @@ async function findBaseProblem(
 
 /** Checks that the file on the base branch still has the change. */
 async function findRevert(
-  { stored, gitHost, call }: PhaseContext,
-  { pull, commit }: Merge,
+  context: PhaseContext,
+  merge: Merge,
   revised: RevisionSummary | undefined,
 ): Promise<MergeProblem | undefined> {
-  const { base } = gitHost;
-  const record = { ...stored.record, revised };
-  if (record.path === undefined || !isFileKnown(record, pull)) return undefined;
-  const shown = revised?.shown;
-  const file = RepoPath.parse(shown?.file ?? record.object.path);
-  const head = await gitHost.head(base, call);
+  const record = { ...context.stored.record, revised };
+  if (record.path === undefined || !isFileKnown(record, merge.pull)) return undefined;
+  return (await isReverted(context, merge, record)) ? revertedMerge(context.gitHost.base) : undefined;
+}
+
+async function isReverted(context: PhaseContext, merge: Merge, record: ProposalRecord): Promise<boolean> {
+  const { commit, isHeld } = merge;
+  const { change } = revisedProgress(record);
+  // Unless it is held, the operation that applies a removal notices a revert itself.
+  if (change === 'remove') return isHeld && isWithdrawn(context.gitHost, { ...record, commit }, context.call);
+  return (change === 'new' || change === 'add') && lacksAddedKeys(context, merge, record);
+}
+
+async function lacksAddedKeys(
+  { gitHost, call }: PhaseContext,
+  { commit }: Merge,
+  record: ProposalRecord,
+): Promise<boolean> {
+  const { change, properties: keys } = revisedProgress(record);
+  const shown = record.revised?.shown;
+  const file = RepoPath.parse(shown === undefined ? record.object.path : shown.file);
+  const head = await gitHost.head(gitHost.base, call);
   const text = head && (await gitHost.readFile(file, head, call));
-  if (containsChange(text, revisedProgress(record))) return undefined;
-  // An edited ExternalSecret may read the keys without naming them.
-  if (shown !== undefined && text === (await gitHost.readFile(file, commit, call))) return undefined;
-  return {
-    what: `the change is no longer in ${base}`,
-    next: 'Someone reverted it. Run the command again if you still need this change.',
-    isFinal: true,
-  };
+  if (text === undefined) return true;
+  const gone = keys.filter((each) => !text.includes(each));
+  if (gone.length === 0) return false;
+  // A new or edited ExternalSecret may read the keys without naming them.
+  const merged = await gitHost.readFile(file, commit, call);
+  if (change === 'add') return shown === undefined || text !== merged;
+  return gone.some((each) => merged?.includes(each) === true);
 }
 
 /** An edit that wasn't followed may have moved the ExternalSecret to any file. */
 function isFileKnown(record: ProposalRecord, pull: Proposal): boolean {
   const { revised } = record;
   return revised === undefined ? revisedCommit(record, pull) === undefined : revised.problem === undefined;
-}
-
-/** Whether the file's text on the base branch still contains the proposed change. */
-function containsChange(text: string | undefined, { change, properties: keys }: ProposalProgress): boolean {
-  if (change === 'new') return text !== undefined;
-  return change !== 'add' || keys.every((each) => text?.includes(each) === true);
 }
 
 async function destroyAdvice(
@@ -239,7 +250,7 @@ async function holdMerge(
     await messages.updateHoldMessage(held, endedHoldNotice(progress, 'abandoned'), call);
     await messages.showFinal(
       held,
-      abandonedMergeCard(progress, problem, await destroyAdvice(context, held)),
+      abandonedMergeCard(progress, problem, problem.isFinal ? undefined : await destroyAdvice(context, held)),
       call,
     );
     return gitops.proposals.forget(stored, call);

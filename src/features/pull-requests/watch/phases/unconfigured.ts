@@ -2,8 +2,9 @@
 
 import type { Card, Text } from '../../../../core/cards/card.ts';
 import type { ProposalRecord } from '../../../../workflows/proposals/proposal.ts';
+import { idAfterMerge } from '../../../../workflows/proposals/stored-proposals.ts';
 import { describeProposed, proposalCard } from '../../cards.ts';
-import { freezeBlocking, idAfterMerge, isDueToExpire } from '../options.ts';
+import { freezeBlocking, isDueToExpire } from '../options.ts';
 import { endClosedProposal } from './closed.ts';
 import type { PhaseContext } from './context.ts';
 

@@ -5,15 +5,15 @@ import { chooseSources } from '../../../../../src/features/pull-requests/new-com
 const target = 'home/notebook';
 
 test.each([
-  ['OPENAI_API_KEY', {}, 'person', ['entered-instead']],
+  ['OPENAI_API_KEY', {}, 'person', []],
   ['OPENAI_API_KEY', { location: 'vault-only' }, 'recipe', []],
   ['OPENAI_API_KEY', { source: ['OPENAI_API_KEY=generate'] }, 'recipe', ['generated-anyway']],
-  ['OPENAI_API_KEY', { isAddedInReview: true }, 'person', ['entered-instead']],
-  ['DB_USER', {}, 'person', ['entered-instead']],
-  ['DB_USER', { database: 'db' }, 'person', ['entered-instead']],
-  ['SMTP_PORT', {}, 'person', ['entered-instead']],
+  ['OPENAI_API_KEY', { isAddedInReview: true }, 'person', []],
+  ['DB_USER', {}, 'person', []],
+  ['DB_USER', { database: 'db' }, 'person', []],
+  ['SMTP_PORT', {}, 'person', []],
   ['SMTP_PORT', { isAddedInReview: true }, 'recipe', ['generated-anyway']],
-  ['DB_PASSWORD', {}, 'person', ['entered-instead']],
+  ['DB_PASSWORD', {}, 'person', []],
   ['DB_PASSWORD', { database: 'db' }, 'recipe', []],
   ['password', {}, 'recipe', []],
   ['JWT_SECRET', {}, 'recipe', []],

@@ -36,6 +36,13 @@ describe('a key that its ExternalSecret no longer reads', () => {
     expect(harness.gitHost.did).toEqual([]);
   });
 
+  test('isn’t said to be entered after the merge', async () => {
+    const harness = openGitHarness();
+    harness.vault.put('media/jellyfin', { 'api-key': 'old', DB_PORT: 'old' });
+    const text = shownText(await harness.ask('secret new media/jellyfin DB_PORT DB_USER --confirm'));
+    expect(text).toContain('unlikely to work for DB_USER, so');
+  });
+
   test('is only offered without --confirm', async () => {
     const harness = openGitHarness();
     keep(harness, 'media/jellyfin');
@@ -66,6 +73,14 @@ describe('a path that has lost its ExternalSecret', () => {
     expect(shownText(await harness.ask(line))).toContain('keeps the value that Vault already has');
   });
 
+  test('gets a new key, although none of its own is read again', async () => {
+    const harness = await lastReadBy('media', 'jellyseerr');
+    await harness.ask(`secret new ${path} cookie`);
+    harness.gitHost.merge(1);
+    await harness.follow(() => harness.vault.writeCount(path) > 0 || harness.replies.size > 0);
+    expect(await harness.vault.keys(path)).toEqual(['api-key', 'cookie', 'kept']);
+  });
+
   test.each([
     ['media', 'other'],
     ['home', 'jellyseerr'],
@@ -91,4 +106,21 @@ describe('a path that has lost its ExternalSecret', () => {
     const harness = await lastReadBy('media', 'jellyseerr', facts);
     expect(shownText(await harness.ask(line))).toContain(`has kept ${cause}`);
   });
+});
+
+test('a secret can’t be created again while its merged removal waits for an approval', async () => {
+  const harness = openGitHarness();
+  await harness.ask('secret remove media/jellyfin --confirm');
+  harness.gitHost.merge(1, 'ada');
+  await harness.follow(() => harness.messages.length > 1);
+  await harness.follow(async () => (await harness.proposals.list({}))[0].record.unapproved !== undefined);
+  harness.cluster.external.delete('media/jellyfin');
+  expect(shownText(await harness.ask('secret new media/jellyfin cookie'))).toMatch(/\/approve [0-9a-f]{40}/);
+});
+
+test('there is no question about a key that only a write in Vault can add', async () => {
+  const harness = openGitHarness();
+  harness.vault.put('media/plex', { claim: 'x' });
+  harness.cluster.add(externalSecret('media/plex', ['media/plex']));
+  expect((await harness.ask('secret new media/plex DB_PORT')).title).not.toContain('random value');
 });

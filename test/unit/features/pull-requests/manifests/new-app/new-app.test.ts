@@ -213,6 +213,14 @@ describe('with a Flux Kustomization for each app', () => {
     expect([applier?.name, applier?.otherAppliers]).toEqual(['app-jellyfin', undefined]);
   });
 
+  test('finds the file of an app whose name many namespaces have', async () => {
+    const namesakes = ['a', 'b', 'c', 'd'].flatMap((namespace) =>
+      ['album', 'shelf'].map((name) => [`apps/${namespace}/${name}.yaml`, deployment(name, namespace)]),
+    );
+    const planned = await plan({ ...filesWith(), ...Object.fromEntries(namesakes) });
+    expect(textIn(planned, declared)).toBe(stringify(unit('jellyfin')));
+  });
+
   test.each([
     ['the service accounts differ', (name: string) => ({ serviceAccountName: name })],
     ['the others deploy to another cluster', () => ({ kubeConfig: { secretRef: { name: 'remote' } } })],

@@ -12,7 +12,7 @@ import { type OperationSurface, outsideRoutineThread } from '../core/ports/surfa
 import { notesForResult, type StoredNote, withRequestNotes } from '../core/request-notes.ts';
 import { type JournalEntry, readJournalState } from './journal/entry.ts';
 import type { Journal } from './journal/journal.ts';
-import type { AutomaticRollback, Operation, OperationStatus, View } from './operation.ts';
+import type { AutomaticRollback, Operation, OperationStatus, ShownResult, View } from './operation.ts';
 import {
   type CardOptions,
   type EditFence,
@@ -31,6 +31,7 @@ export interface RunMessageOptions extends View {
   readonly surface: OperationSurface;
   readonly clock: Clock;
   readonly log: Log;
+  readonly onResult?: (result: ShownResult) => void;
 }
 
 type State = JournalEntry['state'];
@@ -109,11 +110,20 @@ export class RunMessage {
     const options = { ...this.#cardOptions(), fence: this.#onlyWhileHeld() };
     const { entry, id } = this.#journal;
     const isShown = await showLastCard(options, entry, card, call);
+    if (isShown) this.#reportResult(card, earlier !== card || entry.predecessors !== undefined);
     const channel = outsideRoutineThread(entry.replyTo);
     if (channel === undefined || (isShown && card.state === 'success' && earlier.state === 'success'))
       return isShown;
     const copy = { replyTo: channel, continues: `${entry.continues ?? id} in the channel` };
     return (await showLastCard(options, copy, card, call)) || isShown;
+  }
+
+  #reportResult(card: Card, isCorrection: boolean): void {
+    const { id, entry } = this.#journal;
+    const { actor, requestId, fault, messageRef } = entry;
+    if (messageRef === undefined) return;
+    const shown = { id, operation: this.#operation, state: this.#run.state(), card, messageRef };
+    this.#options.onResult?.({ ...shown, actor, requestId, fault, isCorrection });
   }
 
   /**

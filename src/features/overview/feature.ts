@@ -1,4 +1,4 @@
-/** What needs attention: the weekly reminder, and each user’s home page. */
+/** What needs attention: the weekly reminder, each user’s home page, and the results that no longer do. */
 
 import { defaultView } from '../../core/ports/fleet.ts';
 import { checkOf } from '../../engine/doctor.ts';
@@ -8,6 +8,7 @@ import type { Feature } from '../feature.ts';
 import { type TaskContext, unlessQuiet } from '../tasks.ts';
 import { HomePages } from './home/home.ts';
 import { openHomes } from './home/open-homes.ts';
+import { followOpenResults, openResults } from './open-results.ts';
 import { warnOfGitTokenExpiry } from './reminder/git-token.ts';
 import { lastReminder, remindOfOpenWork } from './reminder/reminder.ts';
 
@@ -50,8 +51,13 @@ function refreshHomes(context: TaskContext): Loop {
 
 export const overviewFeature: Feature = {
   name: 'overview',
-  tasks: (context) => [...reminders(context), ...gitTokenWarning(context), refreshHomes(context)],
+  tasks: (context) => [
+    ...reminders(context),
+    ...gitTokenWarning(context),
+    refreshHomes(context),
+    ...followOpenResults(context),
+  ],
   openHomes: (options) =>
     new HomePages({ ...options, metadataCacheOf: (view) => metadataCacheOf({ ...options, ...view }) }),
-  records: [checkOf(lastReminder), checkOf(openHomes)],
+  records: [checkOf(lastReminder), checkOf(openHomes), checkOf(openResults)],
 };

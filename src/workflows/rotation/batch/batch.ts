@@ -81,6 +81,7 @@ export function batchOperation(schedule?: Schedule): DeliveringOperation<typeof 
           ? vaultPathOfItem(each)
           : [],
       ),
+    secretsToFollow,
     planSteps: stepsOfBatch,
     change: ({ scope }) => noEffects('rotate', scope),
     touches: touchedByBatch,
@@ -99,6 +100,17 @@ export function batchOperation(schedule?: Schedule): DeliveringOperation<typeof 
     watch: batchWatch,
     steps: [{ name: 'rotate', run: (context) => rotateAll(context, schedule) }],
   });
+}
+
+/**
+ * Only a leak puts what is left on the to-do list. If its scope is wider than one secret, a manual step may be about
+ * something that the state doesn't name, such as a certificate.
+ */
+function secretsToFollow(batch: BatchState): readonly string[] {
+  const { isLeak, scope, rotations, manualPaths = [], left, others = [], unlisted } = batch;
+  const targets = [...rotations, ...manualPaths].map(({ target }) => target);
+  const isListed = others.length === 0 && unlisted === undefined;
+  return isLeak && isListed && (left.length === 0 || targets.includes(scope)) ? targets : [];
 }
 
 /**

@@ -16,6 +16,7 @@ import { parseStored } from '../../../../src/engine/records/unknown-fields.ts';
 import { memberRecord } from '../../../../src/features/alerts/members/incidents.ts';
 import { referenceRecord } from '../../../../src/features/alerts/reference/incidents.ts';
 import { newInstallations } from '../../../../src/features/first-values/guards/rebuilt-vault.ts';
+import { openResults } from '../../../../src/features/overview/open-results.ts';
 import { lastReaders } from '../../../../src/features/unread-paths/last-readers.ts';
 import { fieldsOf } from '../../../../src/interfaces/dispatcher/arguments/fields.ts';
 import { parseCommand } from '../../../../src/interfaces/dispatcher/arguments/parse.ts';
@@ -152,13 +153,14 @@ export function collectRecordFormats(): { formats: ReadonlyMap<string, RecordFor
   };
 }
 
-/** The records that only a scheduled rotation, a seal, a restart, a data loss, a stuck pod, a new Raft member, a pruned ExternalSecret, an unapproved merge or a leak in Vault writes. A release has their schemas, but no sample. */
+/** The records that only a scheduled rotation, a seal, a restart, a data loss, a stuck pod, a new Raft member, a pruned ExternalSecret, an unapproved merge, an unfinished result or a leak in Vault writes. A release has their schemas, but no sample. */
 export function unsampledFormats(): ReadonlyMap<string, RecordFormat> {
   return new Map([
     [dataConfirmation.name, formatOf(dataConfirmation)],
     [leakMemory.name, formatOf(leakMemory)],
     [lastReaders.name, formatOf(lastReaders)],
     [memberRecord.name, formatOf(memberRecord)],
+    [openResults.name, formatOf(openResults)],
     [orphanedSecrets.name, formatOf(orphanedSecrets)],
     [newInstallations.name, formatOf(newInstallations)],
     [monthlyThread.name, formatOf(monthlyThread)],

@@ -25,6 +25,7 @@ test('an older release may ignore only these kinds of record', () => {
     'optional-incident-members',
     'optional-incident-references',
     'optional-new-mounts',
+    'optional-open-result',
     'optional-last-readers',
     'optional-orphaned-secret',
     'optional-unapproved-merge',

@@ -2,9 +2,11 @@
 
 import { stringify } from 'yaml';
 import { contentsOf } from './generate/contents.ts';
+import { describeHistory } from './generate/history.ts';
 import { describeApp } from './generate/variants.ts';
-import type { Failure } from './judge/judge.ts';
+import type { Failure, HistoryFinding } from './judge/judge.ts';
 import type { Message } from './run/chat.ts';
+import type { Chronicle } from './run/history/play.ts';
 import type { Look, Story } from './run/play.ts';
 
 /** The fault, and the command that plays its homelab again. */
@@ -52,6 +54,23 @@ export function describeStory({
           `== After it: ${JSON.stringify(unanswered.after)}`,
         ]
       : []),
+  ].join('\n');
+}
+
+/** The fault, the message that shows it, and the command that plays its history again. */
+export function summarizeFinding({ fault, message, chronicle }: HistoryFinding): string {
+  return `${fault}\n  npm run homelabs -- --replay '${describeHistory(chronicle.history)}'\n${message.text}`;
+}
+
+/** Every step with its answer, and the cards as they are at the end. */
+export function describeChronicle({ history, requests, closing, cards, state }: Chronicle): string {
+  return [
+    `\n== ${describeHistory(history)}`,
+    ...[...requests.flatMap(({ steps, afterwards }) => [...steps, ...afterwards]), ...closing].map(
+      ({ name, isDryRun, answer }) => show({ ...answer, origin: isDryRun ? `${name} (as a dry run)` : name }),
+    ),
+    `\n== At the end: ${JSON.stringify(state)}`,
+    ...cards.map(show),
   ].join('\n');
 }
 

@@ -18,7 +18,7 @@ const names = [
   ['wiki', 'paperless', 'grafana'],
 ];
 
-function drawsOf(series: string) {
+export function drawsOf(series: string) {
   const bytes = seededRandom(series);
   const below = (limit: number): number => (Buffer.from(bytes(4)).readUInt32BE() / 2 ** 32) * limit;
   const draw = (weights: Readonly<Record<string, number>>): string | undefined => {

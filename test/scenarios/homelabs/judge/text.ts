@@ -40,3 +40,12 @@ export function isEmpty({ text, buttons }: Message): boolean {
 export function namesSecret(line: string, name: string): boolean {
   return new RegExp(`\\bSecrets? (\\S+/)?${name}(?![\\w-])`).test(line);
 }
+
+export function titleOf({ text }: Message): string {
+  return text.split('\n', 1)[0];
+}
+
+/** Every generated key is in capitals, with an underscore. */
+export function keysIn(text: string): readonly string[] {
+  return text.match(/\b[A-Z]+(?:_[A-Z]+)+\b/g) ?? [];
+}

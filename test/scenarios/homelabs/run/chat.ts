@@ -74,7 +74,7 @@ export class Chat {
   async answerTo(origin: string, act: () => unknown, pressed?: Entry): Promise<Message> {
     const before = new Map(this.entries().map(({ ts, version }) => [ts, version]));
     const formBefore = this.#slack.modal(this.#user)?.id;
-    await act();
+    await this.#deliver(act);
     const answer = await within(answerSeconds, (): Message | undefined => {
       const form = this.#slack.modal(this.#user);
       if (form !== undefined && form.id !== formBefore) {
@@ -88,6 +88,16 @@ export class Chat {
       return last && !changed.some(isBusy) ? this.read(origin, last) : undefined;
     });
     return answer ?? { origin, state: 'warning', text: noAnswer, buttons: [] };
+  }
+
+  /** The WebSocket's pings are in real time, so a busy machine can drop it. Slack then tells the user to try again. */
+  async #deliver(act: () => unknown, tries = 3): Promise<void> {
+    await within(answerSeconds, () => this.#slack.connections > 0);
+    const outcome = await Promise.try(act).then(
+      (seen) => seen?.kind,
+      (error) => /dispatch_failed|operation_timeout/.exec(error.message)?.[0] ?? Promise.reject(error),
+    );
+    if (outcome === 'dispatch_failed' && tries > 1) await this.#deliver(act, tries - 1);
   }
 
   async openHome(): Promise<Message> {
@@ -110,7 +120,7 @@ function isReceipt({ text }: Entry): boolean {
 /** A request that waits for a person's write, such as an undo without the worker, is also shown as working. */
 export const awaitedWrite = /waiting for (?:someone to write|a new version of) kv\/([\w/-]+)/;
 
-function isBusy(entry: Entry): boolean {
+export function isBusy(entry: Entry): boolean {
   return (
     stateOf(entry.text) === 'working' &&
     !/waiting for (someone|a new version)/.test(JSON.stringify(entry.blocks))

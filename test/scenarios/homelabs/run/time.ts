@@ -3,15 +3,21 @@
 import type { Clock } from '../../../../src/core/clock.ts';
 import { fastClock } from '../../../support/fast-clock.ts';
 
-const speed = 20;
-const fast = fastClock(speed);
-const epoch = Date.now() - fast.monotonic();
+let speed = 20;
+let fast = fastClock(speed);
+let epoch = Date.now() - fast.monotonic();
+
+/** On a busy machine, a request lasts a few ticks at any speed. The time jumps, so no world may be running. */
+export function setSpeed(times: number): void {
+  [speed, fast] = [times, fastClock(times)];
+  epoch = Date.now() - fast.monotonic();
+}
 
 /** Polls would cost most of a run's CPU time, so the bot's short pauses are three times as long. */
 const stretch = (milliseconds: number): number => (milliseconds <= 10_000 ? milliseconds * 3 : milliseconds);
 
 export const clock: Clock = {
-  ...fast,
+  monotonic: () => fast.monotonic(),
   sleep: (milliseconds, signal) => fast.sleep(stretch(milliseconds), signal),
   now: () => epoch + fast.monotonic(),
   startTimer: (milliseconds, expire) => fast.startTimer(milliseconds / speed, expire),

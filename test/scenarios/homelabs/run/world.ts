@@ -3,7 +3,12 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { signing, signingKeys, usualConfiguration } from '../../../../playground/configuration.ts';
+import {
+  pageOnLoopback,
+  signing,
+  signingKeys,
+  usualConfiguration,
+} from '../../../../playground/configuration.ts';
 import type { Values } from '../../../../playground/kubernetes/pods/behavior.ts';
 import { type KubernetesStandIn, startKubernetes } from '../../../../playground/kubernetes/stand-in.ts';
 import { app, channels, people, homelab as workspace } from '../../../../playground/slack/seed.ts';
@@ -15,10 +20,12 @@ import { startReplicaOf } from '../../../support/bot-world.ts';
 import { fastClock, simulateDeadlines } from '../../../support/fast-clock.ts';
 import { waitFor } from '../../../support/until.ts';
 import { contentsOf } from '../generate/contents.ts';
-import { databaseStore, vaultStore } from '../generate/objects.ts';
+import { type Contents, databaseStore, vaultStore } from '../generate/objects.ts';
+import type { Repository } from '../generate/repository.ts';
 import { otherNamespaceOf, pathOf } from '../generate/secret.ts';
 import { type Homelab, variants } from '../generate/variants.ts';
 import { post } from './by-hand.ts';
+import { type GitOps, startGitOps } from './gitops.ts';
 import type { TerminalSetup } from './terminal.ts';
 import { clock } from './time.ts';
 
@@ -33,6 +40,8 @@ export interface Mocks {
 export interface World extends Mocks {
   /** What the CLI and the MCP server start with. */
   readonly terminal: TerminalSetup;
+  /** Undefined without a repository. */
+  readonly gitOps: GitOps | undefined;
   startBot(): Promise<void>;
   close(): Promise<void>;
 }
@@ -55,13 +64,21 @@ export function channelOf(namespace: string, appName: string): string {
   return `C0${namespace}${appName}`.toUpperCase();
 }
 
-/** Vault has the homelabs' first paths, and the cluster only the stores. */
-export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
+const mayWithGit = [...may, 'propose', 'remove', 'freeze', 'thaw'];
+
+/** Vault has the homelabs' first paths, and the cluster only the stores. A `repository` decides the contents of both instead. */
+export async function startWorld(homelabs: readonly Homelab[], repository?: Repository): Promise<World> {
   simulateDeadlines();
+  const folder = await mkdtemp(join(tmpdir(), 'chatelaine-homelabs-'));
+  const owners = Object.fromEntries(homelabs.map(({ namespace }) => [userOf(namespace), [namespace]]));
+  const gitOps = repository && (await startGitOps(repository, owners, folder));
   const vault = await startVault({
     now: clock.now,
     replicas: 1,
-    seed: vaultSeedOf(homelabs),
+    seed: vaultSeedOf(
+      repository ? [repository] : homelabs.map((each) => contentsOf(each, 'before')),
+      homelabs,
+    ),
     reviewToken: async (jwt) => accountOf(kubernetes, jwt),
   });
   // The higher of the two limits applies, so the mount has none.
@@ -77,11 +94,11 @@ export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
     now: () => new Date(clock.now()),
     vault: vault.forSync,
     seed: { objects: stores },
-    deployers: [],
+    deployers: repository ? [repository.deployer] : [],
+    trees: gitOps?.trees,
     timing: { reconcileMs: 2, spreadMs: 2, rolloutMs: 100, reloaderMs: 20, progressDeadlineMs: 600_000 },
   });
   const slack = await startSlack({ rateLimits: false, clock: fastClock(1), seed: slackSeedOf(homelabs) });
-  const folder = await mkdtemp(join(tmpdir(), 'chatelaine-homelabs-'));
   const [tokenFile, vaultTokenFile] = [join(folder, 'kubernetes-token'), join(folder, 'vault-token')];
   await writeFile(tokenFile, kubernetes.botToken);
   await writeFile(vaultTokenFile, kubernetes.issueToken('chatelaine', 'chatelaine', ['vault']));
@@ -95,7 +112,7 @@ export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
     grants: [
       ...homelabs.map(({ namespace }) => ({
         to: [userOf(namespace)],
-        may,
+        may: gitOps ? mayWithGit : may,
         namespaces: [namespace, otherNamespaceOf(namespace)],
         paths: [`${namespace}/**`],
       })),
@@ -113,6 +130,7 @@ export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
       watchSeconds: 60,
     },
     operations: { leaseSeconds: 120 },
+    ...(gitOps && { ...gitOps.configuration, ...(await pageOnLoopback()) }),
   };
   const env = {
     SLACK_BOT_TOKEN: app.botToken,
@@ -125,6 +143,7 @@ export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
     vault,
     kubernetes,
     slack,
+    gitOps,
     historyOf: (path) => history.get(path) ?? [],
     terminal: { configuration, env },
     async startBot() {
@@ -134,7 +153,7 @@ export async function startWorld(homelabs: readonly Homelab[]): Promise<World> {
     },
     async close() {
       await bot?.close();
-      await Promise.all([slack.close(), vault.close(), kubernetes.close()]);
+      await Promise.all([slack.close(), vault.close(), kubernetes.close(), gitOps?.host.close()]);
       await rm(folder, { recursive: true, force: true });
     },
   };
@@ -160,9 +179,9 @@ const stores = Object.entries(providers).map(([name, provider]) => ({
 }));
 
 /** The mock dates the values some days back. */
-function vaultSeedOf(homelabs: readonly Homelab[]): VaultSeed {
-  return homelabs.flatMap((homelab) =>
-    Object.entries(contentsOf(homelab, 'before').vault).map(([path, values]) => ({
+function vaultSeedOf(contents: readonly Pick<Contents, 'vault'>[], homelabs: readonly Homelab[]): VaultSeed {
+  return contents.flatMap(({ vault }) =>
+    Object.entries(vault).map(([path, values]) => ({
       path,
       version: 1,
       keys: Object.fromEntries(Object.keys(values).map((key) => [key, 'hex' as const])),
@@ -170,7 +189,10 @@ function vaultSeedOf(homelabs: readonly Homelab[]): VaultSeed {
       custom: {
         'chatelaine-locations': Object.keys(values)
           .filter((key) => key in variants.key)
-          .map((key) => `${key}=${isFromVendor(homelab, path, key) ? 'external' : 'vault-only'}`)
+          .map(
+            (key) =>
+              `${key}=${homelabs.some((each) => isFromVendor(each, path, key)) ? 'external' : 'vault-only'}`,
+          )
           .join(','),
       },
     })),

@@ -359,7 +359,7 @@ export function describeDelivery(
         ? []
         : syncActions(name, whole, [...unmet, ...waiting])),
       { label: 'Show usage', command: botCommand('secret uses', { target: name }) },
-      { label: 'History', command: botCommand('secret history', { target: name }) },
+      ...historyActions(name, paths),
     ],
   };
 }
@@ -369,6 +369,12 @@ function withoutSecret(readers: readonly SyncedSecret[]): Parameters<typeof reas
   return readers
     .filter((each) => !isNotReady(each) && !hasSecret(each))
     .map((each) => ({ name: `ExternalSecret ${formatObjectName(each)}`, reason: each.unverifiable[0] }));
+}
+
+/** A path that doesn't exist has no history. */
+function historyActions(target: string, paths: readonly PathStatus[]): readonly Action[] {
+  if (paths.some(({ facts }) => facts.errorCode === 'vault-missing')) return [];
+  return [{ label: 'History', command: botCommand('secret history', { target }) }];
 }
 
 function preventsSync({ facts, missing, lost }: PathStatus): boolean {

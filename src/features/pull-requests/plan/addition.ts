@@ -44,7 +44,7 @@ import {
   type RequestedValues,
   withoutKept,
 } from './repeated-request.ts';
-import { readBase } from './repository.ts';
+import { assertNoMergeHeld, readBase } from './repository.ts';
 import { type Facts, stateForChange } from './state.ts';
 
 /**
@@ -87,6 +87,7 @@ export async function planAddition(
     assertNoneHidesNested(await existingKeys(vault, path, call), keys, `adding to ${request.target}`);
   await assertNotAwaitingValue(context, { target, path, sources });
   const plan = await planManifest(context, base.snapshot, { secret, target, path, sources, existing });
+  if (plan.files.length > 0) await assertNoMergeHeld(context, gitops, target, keys);
   const login = await userForNewPassword(context, request.database, { target, path, sources });
   const all = login === undefined ? plan : await planDatabaseUser(context, base.snapshot, login, plan);
   const wholePathReaders = readers.filter(

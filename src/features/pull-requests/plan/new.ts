@@ -76,7 +76,7 @@ import {
   storedKeys,
   withoutKept,
 } from './repeated-request.ts';
-import { assertNoRemovalHeld, readBase } from './repository.ts';
+import { assertNoMergeHeld, readBase } from './repository.ts';
 import { reservedWarnings } from './reserved-paths.ts';
 import { type Facts, stateForChange } from './state.ts';
 
@@ -95,7 +95,7 @@ export async function planNewSecret(
   const { category, directory } = request;
   assertMayRequest(context, request, target);
   const { commit: base, snapshot } = await readBase(context, gitops, target);
-  await assertNoRemovalHeld(context, gitops, target);
+  await assertNoMergeHeld(context, gitops, target);
   const former = await formerPaths(context, request, target);
   const newPath = isStoredInVault(category)
     ? await chooseNewPath(context, gitops, {
@@ -223,7 +223,7 @@ async function checkPath(
   return { kept: [] };
 }
 
-/** Throws if a kept value can't be used as it is. Returns nothing if there is no value to keep. */
+/** Throws if a kept value can't be used as it is. Returns nothing if the values are gone for good. */
 async function keysToKeep(
   context: PlanningContext,
   { path, sources }: RequestedValues,
@@ -249,8 +249,7 @@ async function keysToKeep(
       `${where} already has one half of that key pair`,
       `Choose another name for the key, or ${anotherPath}.`,
     );
-  // A proposal that keeps no value must create its path, which would fail after the merge.
-  return kept.length === 0 ? undefined : kept;
+  return kept;
 }
 
 const anotherPath = 'choose a free path with `--path`';

@@ -79,21 +79,26 @@ export async function assertNotProposed(
   }
 }
 
-/** Threat: the removal is approved later, and then takes the new secret for the one that it has to remove. */
-export async function assertNoRemovalHeld(
+/**
+ * Throws if a merge that lacks its approval removes the secret, or adds one of these keys. Once it is approved, the two
+ * requests would undo or block each other.
+ */
+export async function assertNoMergeHeld(
   { call }: Pick<Context, 'call'>,
   gitops: Pick<ProposalServices, 'proposals' | 'view' | 'fleet'>,
   target: PlainObjectName,
+  keys: readonly string[] = [],
 ): Promise<void> {
   const name = qualifiedTarget(gitops, {}, formatFullName(gitops.view, target));
   for (const { record } of await gitops.proposals.list(call)) {
     const { progress, unapproved, merged } = record;
-    const isHeld = progress.change === 'remove' && unapproved !== undefined && merged === undefined;
+    const overlaps = progress.change === 'remove' || keys.some((key) => progress.properties.includes(key));
+    const isHeld = overlaps && unapproved !== undefined && merged === undefined;
     if (!isHeld || qualifiedTarget(gitops, record, progress.target) !== name) continue;
     throw errorBeforeChange({
       code: 'manifest-exists',
       activity: `planning a change to ${name}`,
-      problem: `the removal of ${name} in pull request #${progress.proposal?.number} was merged, but isn’t approved yet`,
+      problem: `the change to ${name} in pull request #${progress.proposal?.number} was merged, but isn’t approved yet`,
       next: `Ask an approver to comment \`${approvalComment(unapproved)}\` on it, and then run this command again.`,
     });
   }

@@ -271,3 +271,11 @@ test('the old values of an app are still found while its pull request waits', as
   expect(text).toContain('gets its first values from a pull request');
   expect(text).toContain('may already be at kv/old/jellyseerr');
 });
+
+test('a second pull request doesn’t add a key that a held merge adds', async () => {
+  const harness = await proposed(add);
+  harness.gitHost.merge(1, 'ada');
+  await lookedAt(harness);
+  const text = shownText(await harness.ask('secret new media/jellyfin another-key cookie'));
+  expect(text).toMatch(/isn’t approved yet.*\/approve [0-9a-f]{40}/s);
+});

@@ -60,6 +60,13 @@ describe('secret status', () => {
     expect(wordsOf(card)).toContain('Can’t read kv/media/jellyfin: Vault is sealed.');
   });
 
+  test('offers no history of a path that doesn’t exist', async () => {
+    const harness = openHarness();
+    harness.cluster.add(externalSecret('media/back', ['media/back#token']));
+    const { actions } = await harness.ask('secret status media/back');
+    expect(actions.map(({ label }) => label)).not.toContain('History');
+  });
+
   test('says how to restore a deleted version that no Secret has', async () => {
     const harness = openHarness();
     const ready = { status: 'False', reason: 'SecretSyncedError', message: 'failed' };

@@ -89,13 +89,6 @@ describe('a path that has lost its ExternalSecret', () => {
     expect(shownText(await harness.ask(line))).toContain('already exists in Vault');
   });
 
-  test('is taken if it has none of the requested keys', async () => {
-    const harness = await lastReadBy('media', 'jellyseerr');
-    expect(shownText(await harness.ask(`secret new ${path} session-key`))).toContain(
-      'already exists in Vault',
-    );
-  });
-
   test('is taken if something reads it', async () => {
     const harness = await lastReadBy('media', 'jellyseerr');
     harness.cluster.add(externalSecret('home/other', [`${path}#kept`]));

@@ -1,4 +1,4 @@
-/** The format versions of stored records that can name a cluster and Vault mount, such as journals and proposals. */
+/** The format versions of stored records that can name a cluster and Vault mount, such as one-time links. */
 
 import type { ViewName } from '../core/ports/fleet.ts';
 

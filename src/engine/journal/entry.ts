@@ -10,7 +10,7 @@ import { ConfirmedFindings } from '../gate.ts';
 import { closedLabel, type ReadRecord, type RecordKind, type RecordStore } from '../records/records.ts';
 import { isFromTerminal } from '../records/signature.ts';
 import { StoredError } from '../stored-error.ts';
-import { viewFormats } from '../view-formats.ts';
+import { workFormats } from '../work-formats.ts';
 
 const strings = z.record(z.string(), z.string());
 
@@ -58,7 +58,7 @@ export type JournalEntry = z.infer<typeof JournalEntry>;
 export const journals: RecordKind<JournalEntry> = {
   name: 'journal',
   schema: JournalEntry,
-  formats: viewFormats,
+  formats: { newest: workFormats.newest, of: (entry) => workFormats.of(entry, entry.state) },
   terminalMaySign: isFromTerminal,
 };
 

@@ -12,6 +12,7 @@ import {
   proposalSubject,
 } from '../../workflows/proposals/proposal.ts';
 import { viewOfRecord, visibleProposals } from '../../workflows/proposals/views.ts';
+import { describeMergeObstacle } from '../../workflows/proposals/waiting.ts';
 import { rejectedRecordsNote } from '../../workflows/review/activity.ts';
 import type { HomeSection, HomeSource, Task } from '../../workflows/review/home.ts';
 
@@ -51,21 +52,24 @@ function taskOf(source: HomeSource, record: ProposalRecord, actor: Actor): reado
  * Returns the user's task for an open pull request. Someone other than the requester approves it, and the requester
  * merges it.
  */
-function reviewOf(
-  source: HomeSource,
-  { progress, actor: requester }: ProposalRecord,
-  actor: Actor,
-): readonly Task[] {
+function reviewOf(source: HomeSource, record: ProposalRecord, actor: Actor): readonly Task[] {
+  const { progress, actor: requester } = record;
   const isOwn = requester.id === actor.id;
-  if (['done', 'skipped'].includes(progress.approval?.state ?? ''))
-    return isOwn ? reviewTask(progress, 'Merge') : [];
+  const obstacle = describeMergeObstacle(record);
+  if (obstacle !== undefined) return isOwn ? reviewTask(progress, 'Check', [` It ${obstacle}.`]) : [];
+  if (['done', 'skipped'].includes(progress.approval?.state ?? '')) return isOwn ? mergeTask(progress) : [];
   const mayApprove = !isOwn && source.gitops?.people.has(actor.id) === true;
   return mayApprove ? reviewTask(progress, 'Approve', [' Requested by ', { person: requester }, '.']) : [];
 }
 
+/** An approved merge can still be on hold. */
+function mergeTask(progress: ProposalProgress): readonly Task[] {
+  return reviewTask(progress, progress.merged === undefined ? 'Merge' : 'Check');
+}
+
 function reviewTask(
   progress: ProposalProgress,
-  does: 'Approve' | 'Merge',
+  does: 'Approve' | 'Merge' | 'Check',
   by: readonly Inline[] = [],
 ): readonly Task[] {
   const { proposal, change, closed } = progress;

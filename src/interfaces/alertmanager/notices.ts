@@ -7,6 +7,8 @@ import type { MessageRef, OperationSurface } from '../../core/ports/surface.ts';
 
 export interface Notice {
   readonly id: string;
+  /** Identifies its request and title, whichever message has them. */
+  readonly news?: string | undefined;
   readonly card: Card;
   /** By the monotonic clock. */
   readonly at: number;
@@ -30,13 +32,18 @@ export class Notices {
     return this.#all;
   }
 
-  /** The reply that points people to an edit has the same title, and must not replace the whole card. */
+  /**
+   * The reply that points people to an edit has the same title, and must not replace the whole card. Nor is a second
+   * message news, if it has the same request and title.
+   */
   add(message: MessageRef, card: Card): void {
     const [id, at] = [hash('sha256', JSON.stringify([message, card.title])), this.#clock.monotonic()];
-    const earlier = this.#all.findLast((each) => each.id === id && at - each.at < noticeLifetimeMs);
+    const news = card.requestId && hash('sha256', JSON.stringify([card.requestId, card.title]));
+    const isSame = (each: Notice): boolean => each.id === id || (news !== undefined && each.news === news);
+    const earlier = this.#all.findLast((each) => isSame(each) && at - each.at < noticeLifetimeMs);
     const isRepeat =
       earlier !== undefined && (card.requestId ?? earlier.card.requestId) === earlier.card.requestId;
-    if (!isRepeat) this.#all = [...this.#all, { id, card, at }].slice(-maxNotices);
+    if (!isRepeat) this.#all = [...this.#all, { id, news, card, at }].slice(-maxNotices);
   }
 }
 

@@ -82,12 +82,21 @@ function linesAbout(
   number: number,
   usual: string,
 ): WaitingPullRequests['found'][number]['lines'] {
-  const isUnfollowed = progress.merged === undefined && revised?.problem !== undefined;
-  const state = isUnfollowed ? 'has an edit that Chatelaine can’t follow' : usual;
+  const state = describeMergeObstacle({ progress, revised }) ?? usual;
   return [
     `Pull request #${number} to ${changeWords[progress.change]} ${proposalSubject(progress)} ${state}.`,
     ...(unapproved === undefined || merged !== undefined ? [] : [lateApprovalLine(progress, unapproved)]),
   ];
+}
+
+/** Says why an open pull request shouldn't be approved or merged as it is, completing "The pull request …". */
+export function describeMergeObstacle({
+  progress,
+  revised,
+}: Pick<ProposalRecord, 'progress' | 'revised'>): string | undefined {
+  if (progress.merged !== undefined) return undefined;
+  if (revised?.problem !== undefined) return 'has an edit that Chatelaine can’t follow';
+  return progress.unfit && 'reads a value that has leaked, was revoked or has expired';
 }
 
 function withheldKeys({ merged, sources, revised }: ProposalRecord): readonly string[] {

@@ -174,7 +174,7 @@ describe('while a merged change waits for a manual sync', () => {
     await message(/^🟠.*replaced-key.*then reverted/);
     const data = { ...world.vault.read('home/paperless')?.data, 'replaced-key': 'from somebody else' };
     world.vault.write('home/paperless', data);
-    expect((await ask(world, line, { about: 'kept value' })).text).toContain('Nothing has changed yet');
+    expect((await ask(world, line, { about: 'existing value' })).text).toContain('Nothing has changed yet');
   });
 
   test('a force push that keeps the change is followed', async () => {

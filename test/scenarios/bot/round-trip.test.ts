@@ -39,7 +39,7 @@ describe.each([
     const refusal = await ask(world, `/secret new ${target} api-key`, { about: 'Nothing was changed' });
     expect(refusal.text).toContain(`kv undelete -versions=1 kv/${target}`);
     world.vault.undelete(target, 1);
-    const offer = await ask(world, `/secret new ${target} api-key`, { about: 'kept value' });
+    const offer = await ask(world, `/secret new ${target} api-key`, { about: 'existing value' });
     await goLive(world, await acceptOffer(world, offer));
     expect(value).toHaveLength(32);
     expect(valueOf(namespace, name)).toBe(value);
@@ -72,7 +72,7 @@ describe('after a removal or a revert', () => {
     const value = world.vault.read('media/jellyseerr').data['api-key'];
     expect((await world.say('/secret todo')).text).not.toContain('jellyseerr');
     const offer = await ask(world, '/secret new media/jellyseerr api-key session-key', {
-      about: 'kept value',
+      about: 'existing value',
     });
     await goLive(world, await acceptOffer(world, offer));
     expect(valueOf('media', 'jellyseerr')).toBe(value);
@@ -94,7 +94,7 @@ describe('after a removal or a revert', () => {
     expect(preview.text).toContain('another-key from ExternalSecret media/jellyfin');
     const removed = await goLive(world, '/secret remove media/jellyfin another-key --confirm');
     expect(preview.text + removed.text).not.toContain('without the Secret');
-    const offer = await ask(world, '/secret new media/jellyfin another-key', { about: 'kept value' });
+    const offer = await ask(world, '/secret new media/jellyfin another-key', { about: 'existing value' });
     await goLive(world, await acceptOffer(world, offer));
     expect(valueOf('media', 'jellyfin', 'another-key')).toBe(value);
   });

@@ -13,13 +13,16 @@ import { ApplyState, type ProposalProgress } from '../../../workflows/proposals/
 import { lacksApproval } from '../../../workflows/proposals/unapproved-merges.ts';
 import { changedSubject, describeProposed, describeStep, proposalCard, verbFor } from '../cards.ts';
 import { applyByHandLines } from '../encrypted/steps.ts';
+import { describeNeed, replaceLine, unfitKeys, unfitLines } from '../unfit-values.ts';
 import { setValuesAction } from '../watch/merge-cards.ts';
 import { applyInventory } from './inventory.ts';
 import { wasWithdrawn } from './withdrawal.ts';
 
 export function applyCard(state: ApplyState, status: OperationStatus): Card {
-  const card = cardOfStatus(state, status);
-  if (status.phase === 'working' || !lacksApproval(state.progress)) return card;
+  const { progress } = state;
+  const isUnfit = progress.unfit !== undefined && status.fault === undefined && !wasWithdrawn(progress);
+  const card = isUnfit ? unfitCard(state, status) : cardOfStatus(state, status);
+  if (status.phase === 'working' || !lacksApproval(progress)) return card;
   return { ...card, lines: [unapprovedWarning, ...(card.lines ?? [])] };
 }
 
@@ -52,6 +55,23 @@ export function delayNotice(progress: ProposalProgress): Card {
       'Chatelaine will continue automatically once the change is in the cluster.',
     ],
   };
+}
+
+function unfitCard(state: ApplyState, { phase }: OperationStatus): Card {
+  const { progress } = state;
+  const isEnded = phase === 'ended';
+  const isDeployed = progress.change !== 'new' || (isEnded && progress.live?.state !== 'failed');
+  return proposalCard(progress, {
+    state: isEnded ? 'warning' : 'waiting',
+    title: `${describeProposed(progress)}: merged, but ${describeNeed(progress)}`,
+    lines: [
+      ...unfitLines(progress),
+      'Chatelaine has restarted nothing, but the change is in Git, so an app may still get that value.',
+      replaceLine(progress, isDeployed ? '' : ' once the ExternalSecret is in the cluster'),
+      ...(isEnded ? missingValueLines(state) : []),
+    ],
+    actions: isEnded && isDeployed ? [setValuesAction(progress, unfitKeys(progress))] : [],
+  });
 }
 
 export function withdrawnCard(progress: ProposalProgress): Card {

@@ -66,9 +66,10 @@ export function keptValuesCard(
   const [values, them] = [plural(kept.length, 'value', 'values'), plural(kept.length, 'it', 'them')];
   return {
     state: 'info',
-    title: `Use the kept ${values} of ${nameKeys(kept)} in ${target} again?`,
+    title: `Use the existing ${values} of ${nameKeys(kept)} in ${target}?`,
     lines: [
-      `${where} still has ${them}, so the pull request reads ${them} as ${plural(kept.length, 'it is', 'they are')}. You can rotate ${them} after the merge.`,
+      `${where} already has ${them}, so the pull request reads ${them} as ${plural(kept.length, 'it is', 'they are')}. You can rotate ${them} after the merge.`,
+      `Chatelaine can’t tell whether ${target} has read ${them} before. ${plural(kept.length, 'It', 'They')} may belong to another app.`,
       ...(others.length === 0
         ? []
         : [`Only ${nameKeys(others)} ${plural(others.length, 'gets a new value', 'get new values')}.`]),

@@ -38,7 +38,7 @@ import {
   describeProposedKeys,
   describeUnfit,
   findKeptKeys,
-  findUnfitValue,
+  findUnfitValues,
   isRepeatedRequest,
   keptNotes,
   type RequestedValues,
@@ -136,7 +136,7 @@ async function checkExistingKeys(context: ProposalContext, addition: Addition): 
     where,
     target,
   );
-  const unfit = await findUnfitValue(context, { path, metadata: await vault.metadata(path, call) }, kept);
+  const [unfit] = await findUnfitValues(context, { path, metadata: await vault.metadata(path, call) }, kept);
   if (unfit === undefined) return kept;
   throw errorBeforeChange({
     code: 'manifest-exists',

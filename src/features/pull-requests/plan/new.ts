@@ -67,7 +67,7 @@ import { chooseNewPath } from './new-path.ts';
 import {
   describeProposedKeys,
   describeUnfit,
-  findUnfitValue,
+  findUnfitValues,
   isRepeatedRequest,
   isUnused,
   type KeptContext,
@@ -236,7 +236,7 @@ async function keysToKeep(
   // Vault doesn't list the keys of a deleted version.
   const existing = state === 'live' ? await existingKeyNames(vault, path, call) : keys;
   const kept = storedKeys(sources, existing);
-  const unfit = await findUnfitValue(context, { path, metadata }, kept);
+  const [unfit] = await findUnfitValues(context, { path, metadata }, kept);
   if (unfit !== undefined)
     throw pathTaken(describeUnfit(unfit, where), `To get a new value, ${anotherPath}.`);
   if (state === 'deleted')

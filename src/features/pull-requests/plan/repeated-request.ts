@@ -17,7 +17,7 @@ import {
   type ProposedKey,
   type ValueSource,
 } from '../../../keys/values/sources.ts';
-import type { ProposeState } from '../../../workflows/proposals/proposal.ts';
+import type { ProposeState, UnfitValue } from '../../../workflows/proposals/proposal.ts';
 import type { ProposalContext } from '../../../workflows/proposals/services.ts';
 import { seesEveryCluster } from '../../unread-paths/exports.ts';
 
@@ -97,10 +97,10 @@ export async function isUnused(context: KeptContext, path: VaultPath): Promise<b
   );
 }
 
-export interface UnfitValue {
-  readonly key: KeyName;
-  readonly cause: 'leaked' | 'revoked' | 'expired';
-}
+export type UnfitContext = Pick<
+  KeptContext,
+  'vault' | 'call' | 'view' | 'fleet' | 'records' | 'clock' | 'worker'
+>;
 
 const causes = { leaked: 'has leaked', revoked: 'was revoked', expired: 'has expired' } as const;
 
@@ -108,22 +108,22 @@ export function describeUnfit({ key, cause }: UnfitValue, where: string): string
   return `the value of ${key} that ${where} has kept ${causes[cause]}`;
 }
 
-/** Finds the first of these keys whose value in the newest version must not be used again. */
-export async function findUnfitValue(
-  context: KeptContext,
+/** Finds the keys whose values in the newest version must not be used again. */
+export async function findUnfitValues(
+  context: UnfitContext,
   { path, metadata }: { readonly path: VaultPath; readonly metadata: SecretMetadata },
   keys: readonly KeyName[],
-): Promise<UnfitValue | undefined> {
-  if (keys.length === 0) return undefined;
+): Promise<readonly UnfitValue[]> {
+  if (keys.length === 0) return [];
   const given = { now: context.clock.now(), isOnRecord: await hasLeakRecord(context, path) };
   return keys.flatMap((key): readonly UnfitValue[] => {
     const cause = whyUnfit(keyStateOf(setupOf(context, path), metadata, key), metadata, { ...given, key });
     return cause === undefined ? [] : [{ key, cause }];
-  })[0];
+  });
 }
 
 /** Other tools overwrite Vault's metadata, so the signed record counts too. */
-async function hasLeakRecord(context: KeptContext, path: VaultPath): Promise<boolean> {
+async function hasLeakRecord(context: UnfitContext, path: VaultPath): Promise<boolean> {
   const { records, call } = context;
   const { paths } = await new LeakedObjects(records).list(call);
   return leakedPathsOf(context, records)
@@ -132,7 +132,11 @@ async function hasLeakRecord(context: KeptContext, path: VaultPath): Promise<boo
 }
 
 /** The keys of a plan that get no new value. */
-export function keptKeysOf({ progress, sources }: ProposeState): readonly string[] {
+export function keptKeysOf({
+  progress,
+  sources,
+}: Pick<ProposeState, 'progress' | 'sources'>): readonly string[] {
+  if (progress.change !== 'new' && progress.change !== 'add') return [];
   const written: readonly string[] = keyNamesOf(sources);
   return progress.where === undefined ? [] : progress.properties.filter((key) => !written.includes(key));
 }
@@ -159,6 +163,6 @@ export function keptNotes(kept: readonly KeyName[]): readonly string[] {
   if (kept.length === 0) return [];
   const values = plural(kept.length, 'value', 'values');
   return [
-    `${nameKeys(kept)} ${plural(kept.length, 'keeps', 'keep')} the ${values} that Vault already has. To get ${plural(kept.length, 'a new one', 'new ones')}, rotate the secret.`,
+    `${nameKeys(kept)} ${plural(kept.length, 'keeps', 'keep')} the ${values} that Vault already has. Check that ${plural(kept.length, 'it is', 'they are')} meant for this secret. To get ${plural(kept.length, 'a new one', 'new ones')}, rotate the secret.`,
   ];
 }

@@ -17,6 +17,7 @@ import {
 import { describeProposed, describeStep, proposalCard, pullRequestLinks } from '../cards.ts';
 import type { UnapprovedEdit } from '../revisions/approval.ts';
 import type { Revision } from '../revisions/revision.ts';
+import { unfitLines } from '../unfit-values.ts';
 import { confirmActions, describeUnapprovedEdit, destinationLines, editAdvice } from './edit-wording.ts';
 
 /**
@@ -192,6 +193,7 @@ export function awaitingValuesCard(
       state: 'waiting',
       title: `${progress.target} needs ${plural(missing.length, 'a value', 'values')} for ${nameKeys(missing, 'key')}`,
       lines: [
+        ...unfitLines(progress),
         ...addedKeyLines(progress, added),
         [
           `Enter ${plural(missing.length, 'it', 'them')} with `,

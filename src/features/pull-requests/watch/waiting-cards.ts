@@ -10,6 +10,7 @@ import type { BlockingFreeze } from '../../../workflows/freeze/state.ts';
 import type { ProposalProgress, RevisionSummary } from '../../../workflows/proposals/proposal.ts';
 import { approverLines, describeProposed, describeUndone, proposalCard } from '../cards.ts';
 import type { UnapprovedEdit } from '../revisions/approval.ts';
+import { describeNeed, replaceLine, unfitLines } from '../unfit-values.ts';
 import { confirmActions, destinationLines, editAdvice } from './edit-wording.ts';
 
 /** The state of an open pull request. */
@@ -35,10 +36,11 @@ export function waitingCard(progress: ProposalProgress, status: OpenStatus): Car
   const { step, lines, ...buttons } = conflicts ? conflict : nextStep(progress, status);
   const [first = '', ...rest] = lines;
   return proposalCard(progress, {
-    state: problem !== undefined || conflicts || isExpiring ? 'warning' : 'waiting',
+    state: [problem, progress.unfit, conflicts, isExpiring].some(Boolean) ? 'warning' : 'waiting',
     title: `${describeProposed(progress)}: ${step}`,
     lines: [
       ...(problem === undefined ? [] : [problem]),
+      ...unfitLines(progress),
       [...[first].flat(), ...expiry],
       ...rest,
       ...destinationLines(revised),
@@ -75,10 +77,22 @@ const unfollowed: NextStep = {
   lines: ['Correct the edit, or close the pull request.'],
 };
 
+function replaceFirst(progress: ProposalProgress): NextStep {
+  const advice =
+    progress.change === 'add'
+      ? [replaceLine(progress, ' before you merge')]
+      : [formatMarkup('To get new values, close it, and run the command again with a free `--path`.')];
+  return { step: describeNeed(progress), lines: ['Don’t merge the pull request as it is.', ...advice] };
+}
+
 function nextStep(progress: ProposalProgress, status: OpenStatus): NextStep {
-  const { approvalProblem, unapprovedEdit, revised } = status;
+  if (status.revised?.problem !== undefined) return unfollowed;
+  return progress.unfit === undefined ? reviewStep(progress, status) : replaceFirst(progress);
+}
+
+function reviewStep(progress: ProposalProgress, status: OpenStatus): NextStep {
+  const { approvalProblem, unapprovedEdit } = status;
   const { approval, change } = progress;
-  if (revised?.problem !== undefined) return unfollowed;
   if (approval?.state === 'done') {
     const line =
       change === 'remove'

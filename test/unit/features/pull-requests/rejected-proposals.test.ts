@@ -39,8 +39,8 @@ describe('a proposal that the requester merged alone', () => {
     ['has an unknown enum value', unknownValue, 'Upgrade Chatelaine'],
     [
       'has a newer format',
-      (lease, record) => signedInFormat(3, lease, 'proposal', record),
-      'format version 3',
+      (lease, record) => signedInFormat(4, lease, 'proposal', record),
+      'format version 4',
     ],
     ['names no path', (lease) => signed(lease, 'proposal', {}), 'Upgrade Chatelaine'],
     ['names no valid path', (lease) => signed(lease, 'proposal', { path: ['a'] }), 'Upgrade Chatelaine'],

@@ -22,6 +22,13 @@ test('an edit with bad news is one notice, despite its replies, and another requ
   expect(cards()).toEqual([crash, { ...crash, requestId: 'two' }]);
 });
 
+test('a separate message that repeats an edit, as for a held merge, is no second notice', async () => {
+  const { surface, cards } = open();
+  await surface.update(terminal, crash, { final: false });
+  await surface.show(terminal, { ...crash, lines: ['Why.'] }, undefined, 'is held');
+  expect(cards()).toEqual([crash]);
+});
+
 test('progress and success need nobody', async () => {
   const { surface, cards } = open();
   const message = await surface.show({ surface: 'none' }, { state: 'working', title: 'Rotating' });

@@ -16,6 +16,8 @@ import { findDeployTarget } from '../../apply/deploy-target.ts';
 import { missingValues } from '../../apply/write-values.ts';
 import { pullRequestLinks } from '../../cards.ts';
 import type { ProposalPhase } from '../../phase.ts';
+import { unfitKeys } from '../../unfit-values.ts';
+import { checkKeptValues } from '../kept-values.ts';
 import {
   abandonedMergeCard,
   awaitingDeployerCard,
@@ -89,14 +91,15 @@ async function isUnconfirmed({ stored, records, ports, call }: PhaseContext): Pr
   );
 }
 
-async function askForValues(
-  { stored, gitops, gitHost, messages, call }: PhaseContext,
-  missing: readonly KeyName[],
-): Promise<void> {
+/** Also asks for unfit kept values, because entering only the `absent` ones would restart the app with them. */
+async function askForValues(context: PhaseContext, absent: readonly KeyName[]): Promise<void> {
+  const { stored, gitops, gitHost, messages, call } = context;
   const { record } = stored;
-  await messages.show(record, awaitingValuesCard(record.progress, missing, record.expiresAt), call);
+  const progress = { ...record.progress, unfit: await checkKeptValues(context, record) };
+  const missing = [...absent, ...unfitKeys(progress)];
+  await messages.show(record, awaitingValuesCard(progress, missing, record.expiresAt), call);
   if (record.valuesRequested === true) return;
-  const { progress, actor } = record;
+  const { actor } = record;
   const card = valuesNeededCard(progress, missing);
   if (actor.surface === 'terminal' && progress.proposal !== undefined) {
     await messages.post(record, { ...card, links: pullRequestLinks(progress) }, 'needs values', call);

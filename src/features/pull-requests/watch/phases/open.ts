@@ -1,5 +1,6 @@
 /** Checks a proposal whose pull request is open. */
 
+import type { Card } from '../../../../core/cards/card.ts';
 import { RepoPath } from '../../../../core/names/git.ts';
 import type { Proposal } from '../../../../core/ports/git-host.ts';
 import { withRequestNotes } from '../../../../core/request-notes.ts';
@@ -16,6 +17,7 @@ import { findUnapprovedEdit } from '../../revisions/approval.ts';
 import { readRevision } from '../../revisions/follow.ts';
 import { revisedCommit, revisedProgress, summarizeRevision } from '../../revisions/revision.ts';
 import { describeUnapprovedEdit } from '../edit-wording.ts';
+import { checkKeptValues, warnReviewers } from '../kept-values.ts';
 import { freezeBlocking, isDueToExpire } from '../options.ts';
 import { rebase } from '../rebase.ts';
 import { expiredCard, type OpenStatus, waitingCard } from '../waiting-cards.ts';
@@ -61,9 +63,10 @@ export async function followOpenPullRequest(
   const { approval, ...problems } = await updateApproval(context, { ...record, revised }, pull);
   const encrypted =
     record.encrypted && (await withFreshBaselines({ ...context.ports, clock, call }, record.encrypted));
+  const unfit = await checkKeptValues(context, { ...record, revised });
   const updated: ProposalRecord = {
     ...record,
-    progress: { ...record.progress, approval },
+    progress: { ...record.progress, approval, unfit },
     revised,
     encrypted,
   };
@@ -75,11 +78,20 @@ export async function followOpenPullRequest(
     ...problems,
   });
   await messages.show(updated, withRequestNotes(card, record.requestNotes), call);
-  const event = eventOf(pull, record.progress.approval, approval);
-  if (event !== undefined) await messages.reply(record, card, event, call);
+  const warning = await warnReviewers(context, pull.number, updated.progress);
+  const event = warning ?? eventOf(pull, record.progress.approval, approval);
+  await notify(context, card, event);
   if (JSON.stringify(updated) !== JSON.stringify(record))
     await gitops.proposals.change(stored, updated, call);
   return undefined;
+}
+
+async function notify(
+  { stored, messages, call }: PhaseContext,
+  card: Card,
+  event: string | undefined,
+): Promise<void> {
+  if (event !== undefined) await messages.reply(stored.record, card, event, call);
 }
 
 /** Reads each commit that a person pushes only once. The merge commit is read and checked again. */

@@ -131,6 +131,22 @@ describe('a user’s home page', () => {
     expect(titles(await pageOf(harness, syncPerson))[0]).toBe('Nothing needs your attention');
   });
 
+  test.each([
+    ['Merge', {}, {}],
+    ['Check', { revised: { commit: 'a'.repeat(40), problem: 'It is unclear.' } }, {}],
+    ['Check', {}, { unfit: [{ key: 'api-key', cause: 'leaked' }] }],
+    ['Check', {}, { merged: { state: 'done', text: 'merged' } }],
+  ])('offers “%s” for an approved pull request with %j %j', async (verb, fields, more) => {
+    const harness = openGitHarness();
+    await harness.ask('secret new media/jellyseerr api-key');
+    const call = { signal: new AbortController().signal };
+    const [stored] = await harness.proposals.list(call);
+    const progress = { ...stored.record.progress, approval: { state: 'done', text: 'approved' }, ...more };
+    await harness.proposals.change(stored, { ...stored.record, progress, ...fields }, call);
+    const [, task] = await pageOf(harness, admin);
+    expect(task.links.map(({ label }) => label)).toEqual([`${verb} #1`]);
+  });
+
   test('lists overdue rotations for users who can run them', async () => {
     const harness = openHarness();
     const custom = {

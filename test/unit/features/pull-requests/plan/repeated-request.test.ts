@@ -46,7 +46,9 @@ describe('a key that its ExternalSecret no longer reads', () => {
   test('is only offered without --confirm', async () => {
     const harness = openGitHarness();
     keep(harness, 'media/jellyfin');
-    expect((await harness.ask('secret new media/jellyfin kept')).title).toContain('Use the kept value');
+    const offer = await harness.ask('secret new media/jellyfin kept');
+    expect(offer.title).toContain('Use the existing value');
+    expect(shownText(offer)).toContain('can’t tell whether media/jellyfin has read it before');
     expect(harness.gitHost.did).toEqual([]);
   });
 });

@@ -2,6 +2,7 @@
 
 import { describe } from 'vitest';
 import { isFullRun } from '../../support/sample.ts';
+import { bootstrapSecrets } from './bootstrap-secrets.ts';
 import { database } from './database.ts';
 import { evidence, neverReadyApps } from './evidence.ts';
 import { failingApps } from './failing-apps.ts';
@@ -71,4 +72,5 @@ describe.concurrent('on real pods, reconfigured', () => {
 describe('on real pods, last', () => {
   emptyVault();
   sealedVault();
+  bootstrapSecrets();
 });

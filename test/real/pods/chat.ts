@@ -60,6 +60,7 @@ export interface Answer {
 }
 
 export interface Chat {
+  readonly user: string;
   send(command: string): Promise<Answer>;
   /** Sends a command, and waits for its result. */
   ask(command: string): Promise<Shown>;
@@ -106,6 +107,7 @@ export function openChat(slack: SlackStandIn, { user, channel }: Seat): Chat {
     (entry.threadTs !== undefined && JSON.stringify(stored(entry)[0]).includes(`<@${user}>`));
   const messages = (): readonly Shown[] => visible().map(show);
   return {
+    user,
     send,
     ask: async (command) => (await send(command)).result(),
     notification(matching) {

@@ -37,6 +37,8 @@ export interface Installation {
   reinstall(): Promise<void>;
   /** Removes `limits.rolloutSeconds`, enables the one-time page, and waits for the bot to restart. Only does so once. */
   reconfigure(): Promise<void>;
+  /** Like `reconfigure`, and also lets everyone open pull requests. `git` is that section, without `auth`. */
+  connectGitHost(token: string, git: object): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -132,6 +134,15 @@ export async function installBot(
     reconfigure() {
       reconfigured ??= reconfigure();
       return reconfigured;
+    },
+    async connectGitHost(token, git) {
+      const path = `/api/v1/namespaces/${bot.namespace}/secrets/chatelaine-tokens`;
+      const secret = await cluster.adminApi.need('GET', path);
+      await cluster.adminApi.need('PUT', path, { ...secret, stringData: { 'git-token': token } });
+      Object.assign(config, { git: { ...git, auth: { token: { file: '/var/run/secrets/git/token' } } } });
+      for (const grant of config.grants) grant.may.push('propose');
+      reconfigured = reconfigure();
+      await reconfigured;
     },
     async close() {
       await slack.close();

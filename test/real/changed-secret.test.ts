@@ -178,7 +178,7 @@ describe('an existing encrypted file', () => {
     expectStory(turns, {
       change: 'Change “token” and webhook-token in media/unpackerr',
       outcome: '“token” and webhook-token in media/unpackerr have been updated',
-      seen: 'Secret media/unpackerr is in the inventory of flux-system/apps',
+      seen: 'the applied file has new ciphertext',
     });
     expect(await noted.keysOf('unpackerr')).toEqual(['kept', 'token', 'webhook-token']);
     for (const [property, value] of Object.entries(after)) {

@@ -26,6 +26,7 @@ import { measurePods } from './measure-pods.ts';
 import { measureReadOnly } from './measure-read-only.ts';
 import { measureRotation } from './measure-rotation.ts';
 import { measureSlowDisk } from './measure-slow-disk.ts';
+import { measureSopsFiles } from './measure-sops-files.ts';
 import { measureStart } from './measure-start.ts';
 import { compareWithPublished, readPublishedPage } from './published.ts';
 import { measureDetection } from './real/detect.ts';
@@ -71,6 +72,7 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   cache: () => measureFullCache(bundle()),
   inventory: () => measureInventory(bundle()),
   'large-list': () => measureLargeList(bundle()),
+  'sops-files': () => measureSopsFiles(bundle()),
   clusters: () => measureClusters(bundle()),
   idle: () => measureIdle(bundle()),
   leak: () => measureLeak(bundle()),

@@ -4,7 +4,7 @@
 # Base images are pinned: a tag can be moved to another image. Renovate and Dependabot raise tag and digest together; by
 # hand `docker buildx imagetools inspect NAME:TAG` shows the digest of today.
 # What is built here is the same for every processor, so it is built on the one at hand.
-FROM --platform=$BUILDPLATFORM node:24.22.3-trixie-slim@sha256:af02d57b57719b9657a45199a79264a9437940cd55b3c7b3fc99615654f124a0 AS build
+FROM --platform=$BUILDPLATFORM node:26.13.0-trixie-slim@sha256:5adad64f9a1fca2d51972caa65983634c8a774eb300d72b20f7f2a0f60368072 AS build
 # The bundle hides which packages are in it: the list of a release (SBOM) is made of this stage, too.
 ARG BUILDKIT_SBOM_SCAN_STAGE=true
 WORKDIR /src
@@ -18,7 +18,7 @@ COPY src ./src
 RUN node scripts/build.ts
 
 # Some versions of Podman and Buildah pick the wrong platform for a later stage unless it names one.
-FROM --platform=$TARGETPLATFORM gcr.io/distroless/nodejs24-debian13:nonroot@sha256:b8cec4b2f2126ff7bd034ec9ac207ffb3272667dfdc48376e3b035d3270549ba
+FROM --platform=$TARGETPLATFORM gcr.io/distroless/nodejs26-debian13:nonroot@sha256:1d736cf8b5716c07a245301f92717143215d248fd55771ee1936ef4b3302e531
 WORKDIR /app
 COPY --from=build /src/dist/ ./
 COPY LICENSE /

@@ -7,8 +7,7 @@ import type { SimulatedDeployer } from './kubernetes/deployers.ts';
 
 /** A message to send in Slack, or an action to perform on the Git host. */
 type Line =
-  | { readonly kind: 'say'; readonly text: string }
-  | { readonly kind: 'git'; readonly line: GitLine };
+  { readonly kind: 'say'; readonly text: string } | { readonly kind: 'git'; readonly line: GitLine };
 
 export interface PlaygroundOptions {
   readonly port: number;

@@ -74,7 +74,6 @@ const dropKubernetesModels: Plugin = {
 export const deferredLibraries: readonly string[] = [
   'age-encryption',
   'ajv',
-  'jsonpath-plus',
   're2js',
   'socks',
   'socks-proxy-agent',
@@ -172,7 +171,7 @@ const defaults = {
   absWorkingDir: root,
   bundle: true,
   platform: 'node',
-  target: 'node24',
+  target: 'node26',
   format: 'esm',
   // Identifiers aren't minified, because the log identifies an unknown error by its class name.
   minifySyntax: true,

@@ -93,8 +93,8 @@ async function runMain(): Promise<void> {
         )
       : printError(`internal error: ${describeUnknown(error)}`, exitCodes.failed);
   }
-  // Force an exit only if a library's open sockets keep the process running. Calling `exit` at once can hang forever in
-  // Node 24: it waits for V8's compiler threads, which wait for this thread to collect garbage (nodejs/node#54918).
+  // Force an exit only if a library's open sockets keep the process running. Calling `exit` at once can hang forever,
+  // because Node waits for V8's compiler threads, which wait for this thread to collect garbage (nodejs/node#54918).
   setTimeout(() => process.exit(), 250).unref();
 }
 

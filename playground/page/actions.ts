@@ -27,8 +27,7 @@ export interface PageContext {
 }
 
 type ActionResult =
-  | { readonly ok: true; readonly seen: unknown }
-  | { readonly ok: false; readonly problem: string };
+  { readonly ok: true; readonly seen: unknown } | { readonly ok: false; readonly problem: string };
 
 type PageAction = (context: PageContext, body: unknown) => Promise<ActionResult>;
 

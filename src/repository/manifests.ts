@@ -220,8 +220,7 @@ export interface PlaceDoubt {
 }
 
 export type PlannedFile =
-  | { readonly path: string; readonly text: string }
-  | { readonly path: string; readonly remove: true };
+  { readonly path: string; readonly text: string } | { readonly path: string; readonly remove: true };
 
 export interface PlannedObject extends ManifestName {
   readonly path: string;

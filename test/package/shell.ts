@@ -1,10 +1,10 @@
-/** A user's shell with a given Node.js and npm, in which global packages go to a temporary directory. */
+/** A user's shell with a given npm, in which global packages go to a temporary directory. */
 
 import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, symlink } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
-import { findNode, findNpm, type Toolchain } from './toolchain.ts';
+import { findNpm, type NpmMajor } from './toolchain.ts';
 
 export interface Shell {
   readonly env: NodeJS.ProcessEnv;
@@ -14,7 +14,7 @@ export interface Shell {
   run(script: string, cwd?: string): Promise<{ readonly stdout: string; readonly stderr: string }>;
 }
 
-/** Leaves out what `npm run` adds to the environment, above all the checkout's Node 24. */
+/** Leaves out what `npm run` adds to the environment. */
 const fromNpmRun =
   /^(?:npm_(?:package|lifecycle|config_(?:local_prefix|global_prefix|prefix|strict))|INIT_CWD)/;
 const path = (process.env['PATH'] ?? '').split(delimiter).filter((each) => !each.includes('node_modules'));
@@ -24,12 +24,11 @@ const inherited = Object.entries(process.env).filter(
 );
 
 /** Creates the shell's directories in `folder`. */
-export async function openShell(folder: string, toolchain: Toolchain): Promise<Shell> {
+export async function openShell(folder: string, npm: NpmMajor): Promise<Shell> {
   const prefix = await mkdtemp(join(folder, 'user-'));
   for (const name of ['bin', 'lib', 'work']) await mkdir(join(prefix, name));
-  const [node, npm] = await Promise.all([findNode(folder, toolchain.node), findNpm(folder, toolchain.npm)]);
-  await symlink(node, join(prefix, 'bin/node'));
-  await symlink(npm, join(prefix, 'bin/npm'));
+  await symlink(process.execPath, join(prefix, 'bin/node'));
+  await symlink(await findNpm(folder, npm), join(prefix, 'bin/npm'));
   const env = {
     ...Object.fromEntries(inherited),
     // Without a configuration, the CLI would use the developer's own cluster.

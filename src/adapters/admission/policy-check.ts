@@ -31,11 +31,7 @@ export interface PolicyOptions {
 
 /** Kinds that the bot may change, but only as far as the policy allows. */
 export type ProtectedKind =
-  | AnnotatedKind
-  | 'GitRepository'
-  | 'Application'
-  | 'ApplicationSet'
-  | 'Certificate';
+  AnnotatedKind | 'GitRepository' | 'Application' | 'ApplicationSet' | 'Certificate';
 
 const enforcedCacheMs = 5 * 60_000;
 

@@ -21,8 +21,7 @@ export interface FluxObjects {
 
 /** 'not-installed' means that the cluster has no Kustomization kind. The bot also works without Flux. */
 export type FluxStatus =
-  | { readonly state: 'not-installed' }
-  | ({ readonly state: 'installed' } & FluxObjects);
+  { readonly state: 'not-installed' } | ({ readonly state: 'installed' } & FluxObjects);
 
 export interface FluxReader {
   readonly send: Send;

@@ -123,7 +123,7 @@ async function readPipedLines(entry: Entry, wanted: number): Promise<string[]> {
 async function readUntilQuiet({ input, clock, call }: Entry, wanted: number): Promise<Buffer> {
   const chunks = input.iterator() as AsyncIterator<Buffer, undefined>;
   let bytes = Buffer.alloc(0);
-  for (let lines = 0; bytes.length <= maxBytes; ) {
+  for (let lines = 0; bytes.length <= maxBytes;) {
     const quiet = lines < wanted ? [] : [clock.sleep(1_000)];
     const chunk = await untilAborted(
       Promise.race([chunks.next().then(({ value }) => value), ...quiet]),

@@ -13,11 +13,7 @@ export interface CommandArguments {
 
 /** The commands of a feature that other code suggests. That code must also compile without the feature. */
 type FeatureCommand =
-  | 'secret adopt'
-  | 'secret classify'
-  | 'secret remove'
-  | 'vault readiness'
-  | 'vault snapshot';
+  'secret adopt' | 'secret classify' | 'secret remove' | 'vault readiness' | 'vault snapshot';
 
 export type CommandName = keyof CommandArguments | FeatureCommand;
 

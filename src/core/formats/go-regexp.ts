@@ -21,7 +21,7 @@ export function replaceAllAsGo(text: string, source: string, replacement: string
   };
   let result = '';
   let lastEnd = 0;
-  for (let from = 0; from <= text.length && matcher.find(from); ) {
+  for (let from = 0; from <= text.length && matcher.find(from);) {
     const [start, end] = [matcher.start(), matcher.end()];
     result += text.slice(lastEnd, start);
     if (end > lastEnd || start === 0) result += expand(replacement, groupNamed);

@@ -78,9 +78,7 @@ export interface UnsupportedSync {
 }
 
 export type AnnotatedKind =
-  | 'ExternalSecret'
-  | StoreName['kind']
-  | Exclude<WorkloadKind, 'CronJob' | 'HelmRelease'>;
+  'ExternalSecret' | StoreName['kind'] | Exclude<WorkloadKind, 'CronJob' | 'HelmRelease'>;
 
 /** The command that resumes a suspended CronJob or Flux object. */
 export function resumeCommand(

@@ -166,8 +166,7 @@ export interface Ancestry {
 }
 
 export type FileChange =
-  | { readonly path: RepoPath; readonly text: string }
-  | { readonly path: RepoPath; readonly remove: true };
+  { readonly path: RepoPath; readonly text: string } | { readonly path: RepoPath; readonly remove: true };
 
 export interface Change {
   readonly branch: BranchName;

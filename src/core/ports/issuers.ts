@@ -23,8 +23,7 @@ export interface WorkerWithIssuers extends Worker {
 
 /** Each task has a CronJob of its own. */
 export type WorkerTaskName =
-  | { readonly kind: 'restore' | 'logins' }
-  | { readonly kind: 'issuer'; readonly issuer: string };
+  { readonly kind: 'restore' | 'logins' } | { readonly kind: 'issuer'; readonly issuer: string };
 
 /** A key that an item of the configuration may have been meant for, but doesn't apply to. */
 export interface AmbiguousPath {

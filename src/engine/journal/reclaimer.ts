@@ -46,7 +46,7 @@ export class Reclaimer {
     work: (journal: Journal) => Promise<Result>,
     onFailure?: (journal: Journal) => Promise<void>,
   ): Promise<Result> {
-    for (let journal = first; ; ) {
+    for (let journal = first; ;) {
       try {
         return await work(journal);
       } catch (error) {

@@ -28,7 +28,7 @@ export interface PublishOptions<S extends Incidents> {
 
 /** The cards of one kind of incident. */
 export interface IncidentCards<S extends Incidents> {
-  /** Adds facts that must be looked up to a message that is already posted. Throws only the call's abort reason. */
+  /** Adds facts that must be looked up to a message that is already posted, or returns the same card. Throws only the call's abort reason. */
   readonly complete?: (card: Card, incident: S['incidents'][number], call: Call) => Promise<Card>;
   /** The incident's message. `at` is in milliseconds since 1970. */
   incident(state: S, incident: S['incidents'][number], at: number): Card;
@@ -114,7 +114,7 @@ export class IncidentPublisher<S extends Incidents> {
     const { cards, surface, place } = this.#options;
     const [basic, call] = [this.#cardOf(incident), { signal, requestId: 'alert' }];
     const card = (await cards.complete?.(basic, incident, call)) ?? basic;
-    if (!isDeepStrictEqual(card, basic)) {
+    if (card !== basic) {
       const title = 'An outage is over, but a change may be unfinished';
       await surface.show(place, { ...card, title }, call, this.#nameOf(incident));
     }

@@ -29,8 +29,7 @@ export interface ProposalSources {
 }
 
 export type ProposalConversion =
-  | { readonly converted: ProposalRecord; readonly state?: Proposal['state'] }
-  | { readonly problem: string };
+  { readonly converted: ProposalRecord; readonly state?: Proposal['state'] } | { readonly problem: string };
 
 /**
  * Returns the converted record, or the reason why it can't be signed. Changes nothing. If the Git host can't be read,

@@ -28,13 +28,7 @@ export type UnreadSource = View & {
 
 /** A gap has no text, because an error may name a path that the reader isn't allowed to see. */
 export type UnreadGap =
-  | WalkGap
-  | 'too-many'
-  | 'path-denied'
-  | 'vault'
-  | 'cluster'
-  | 'other-readers'
-  | 'records';
+  WalkGap | 'too-many' | 'path-denied' | 'vault' | 'cluster' | 'other-readers' | 'records';
 
 interface Candidate extends PathMemory {
   /** Whether the record of last readers is unreadable, so that any namespace may be in it. */

@@ -5,8 +5,7 @@ import { existsSync, lstatSync } from 'node:fs';
 const defaultConfig = 'chatelaine.yaml';
 
 export type ParsedCommandLine =
-  | { readonly kind: 'run'; readonly options: CliOptions }
-  | { readonly kind: 'wrong'; readonly why: string };
+  { readonly kind: 'run'; readonly options: CliOptions } | { readonly kind: 'wrong'; readonly why: string };
 
 export const outputFormats = ['text', 'json', 'csv'] as const;
 

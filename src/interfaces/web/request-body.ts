@@ -3,8 +3,7 @@
 import type { IncomingMessage } from 'node:http';
 
 export type Body =
-  | { readonly state: 'read'; readonly bytes: Buffer }
-  | { readonly state: 'too-large' | 'busy' | 'broken' };
+  { readonly state: 'read'; readonly bytes: Buffer } | { readonly state: 'too-large' | 'busy' | 'broken' };
 
 /** The size limit for one request body, including the multipart overhead. */
 export const maxBodyBytes = 1024 * 1024;

@@ -4,7 +4,7 @@ import {
   createPrivateKey,
   createPublicKey,
   generateKeyPair as generateByNode,
-  type KeyPairKeyObjectResult,
+  type KeyObject,
 } from 'node:crypto';
 import { promisify } from 'node:util';
 import { bech32 } from '@scure/base';
@@ -212,7 +212,7 @@ async function generateRsa(modulusLength: number): Promise<Halves> {
 }
 
 /** PKCS #8 (RFC 5958) and SubjectPublicKeyInfo (RFC 5280), in PEM. */
-function exportPem({ privateKey, publicKey }: KeyPairKeyObjectResult): Halves {
+function exportPem({ privateKey, publicKey }: Record<'privateKey' | 'publicKey', KeyObject>): Halves {
   return {
     secret: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
     other: publicKey.export({ type: 'spki', format: 'pem' }).toString(),

@@ -26,7 +26,7 @@ export async function measureFirstUse(): Promise<readonly Row[]> {
     await deployReadmeApp(world);
     const login = { KUBECONFIG: join(folder, 'config'), VAULT_ADDR: vault.url, VAULT_TOKEN: vault.rootToken };
     await writeFile(login.KUBECONFIG, kubernetes.kubeconfig(kubernetes.adminToken));
-    const shell = await openShell(folder, { node: 20, npm: 11 });
+    const shell = await openShell(folder, 11);
     const began = performance.now();
     await shell.run(`git clone --quiet 'file://${root}' .`);
     const cloned = performance.now();

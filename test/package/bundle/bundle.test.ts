@@ -118,14 +118,11 @@ describe('the bundle', () => {
     expect(text).not.toMatch(/U0ROBIN|vitest|fast-check|sourceMappingURL/);
   });
 
-  test.each([
-    ['18.20.5', /^chatelaine: Node.js 20 or later is required.*\n$/],
-    ['20.20.2', /^chatelaine: npm did not install the Node.js.*\n$/],
-  ])('prints one line on Node %s if no newer one is installed', async (node, message) => {
-    const preload = `data:text/javascript,Object.defineProperty(process.versions,'node',{value:'${node}'})`;
+  test('prints one line on an older Node.js', async () => {
+    const preload = `data:text/javascript,Object.defineProperty(process.versions,'node',{value:'24.24.0'})`;
     const { code, err } = await run(['--import', preload, 'chatelaine.js', 'doctor'], alone);
     expect(code).toBe(1);
-    expect(err).toMatch(message);
+    expect(err).toBe('chatelaine: Node.js 26 or later is required, but this is 24.24.0.\n');
   });
 
   test('doesn’t load Node’s own copy of undici', async () => {

@@ -24,7 +24,6 @@ async function build(target: Target, draft: string): Promise<void> {
     folder: source,
     log: `${cacheFolder(target)}.log`,
     cgo: target.cgo ?? false,
-    toolchain: target.toolchain,
   };
   await rm(run.log, { force: true });
   for (const file of sourcesOf(target)) await copyWritable(file, join(source, basename(file)));

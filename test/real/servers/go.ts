@@ -10,7 +10,7 @@ import type { Target } from './targets.ts';
 
 /** The error message for a machine without Go. */
 const install = [
-  'Building the real servers needs Go 1.26 or later, and no `go` was found that can build them.',
+  'Building the real servers needs Go 1.27 or later, and no `go` was found that can build them.',
   'Install Go (https://go.dev/doc/install), or micromamba, which gets it from conda-forge, and run this again.',
   '`npm test` and `npm run playground` need neither.',
 ].join('\n');
@@ -37,12 +37,10 @@ export interface GoRun {
   readonly log: string;
   /** Whether to enable cgo. */
   readonly cgo: boolean;
-  /** The Go release to run instead of the installed one. */
-  readonly toolchain?: string | undefined;
 }
 
 /** Runs `go` and returns its standard output. On failure, throws with the end of the log. */
-export async function go(args: readonly string[], { folder, log, cgo, toolchain }: GoRun): Promise<string> {
+export async function go(args: readonly string[], { folder, log, cgo }: GoRun): Promise<string> {
   const compiler = await requireGo();
   const sink = createWriteStream(log, { flags: 'a' });
   try {
@@ -55,7 +53,6 @@ export async function go(args: readonly string[], { folder, log, cgo, toolchain 
           ...process.env,
           CGO_ENABLED: cgo ? '1' : '0',
           GOWORK: 'off',
-          ...(toolchain && { GOTOOLCHAIN: toolchain }),
         },
         stdio: ['ignore', 'pipe', 'pipe'],
       });

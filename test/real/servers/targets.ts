@@ -38,8 +38,6 @@ export interface Target {
   readonly tags?: string;
   /** The target needs cgo. Without a C compiler it isn't built, and its tests are skipped with that reason. */
   readonly cgo?: true;
-  /** The Go release to build with, if the module needs a newer one than the other targets. Go downloads it. */
-  readonly toolchain?: string;
   /** Compiles only the standard library with optimization, because the build takes far longer than the program runs. */
   readonly isUnoptimized?: true;
   readonly programs: readonly Program[];
@@ -55,9 +53,6 @@ export interface Target {
 
 const strip = '-s -w';
 
-/** The Go release for the modules that need Go 1.27. */
-const toolchain = 'go1.27.3';
-
 const kubernetes: Module = {
   path: 'k8s.io/kubernetes',
   version: 'v1.34.4',
@@ -67,7 +62,6 @@ const kubernetes: Module = {
 /** These targets use the same compiler and flags, so that the libraries they share are compiled once. */
 const forWholeLoop = {
   ldflags: strip,
-  toolchain,
   isUnoptimized: true,
   isOptional: true,
 } as const;
@@ -125,7 +119,6 @@ export const targets: readonly Target[] = [
       sum: 'h1:ifkQqXDZDBZjGNWW2DLHYFnxGDHYChxyA7V8SHfVKV4=',
     },
     omits: openBao,
-    toolchain,
     isUnoptimized: true,
     ldflags: `${strip} -X github.com/openbao/openbao/v2/internal/version.fullVersion=2.7.3`,
     programs: [

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 
-const go = 'echo go version go1.26.8 linux/amd64';
+const go = 'echo go version go1.27.5 linux/amd64';
 const oldGo = 'echo go version go1.19.8 linux/amd64';
 const micromamba =
   'while [ "$1" != --prefix ]; do shift; done; /bin/mkdir -p "$2/bin"; /bin/cp "$0" "$2/bin/go"';

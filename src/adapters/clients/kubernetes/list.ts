@@ -71,7 +71,7 @@ export async function* listPages(
   request: RequestSummary,
   fetch: FetchPage,
 ): AsyncGenerator<z.infer<typeof Page>> {
-  for (let pending = fetchPage(fetch, 500, undefined); ; ) {
+  for (let pending = fetchPage(fetch, 500, undefined); ;) {
     const { answer, limit } = await pending;
     const page = Page.safeParse(answer);
     if (!page.success) throw unexpectedResponse(request);

@@ -8,8 +8,7 @@ import type { Turns } from './turns.ts';
  * - crashed: the latest run that crashed started `at` that time.
  */
 type PeerState =
-  | { readonly phase: 'starting' }
-  | { readonly phase: 'switched' | 'crashed'; readonly at: number };
+  { readonly phase: 'starting' } | { readonly phase: 'switched' | 'crashed'; readonly at: number };
 
 /**
  * Workloads that share a value often log in to each other with it, so a client can crash until its server has

@@ -74,12 +74,7 @@ export interface OpenField {
  * of the key's workloads names the suggested server.
  */
 export type ConfirmReason =
-  | 'vendor'
-  | 'issuer'
-  | 'privileged-user'
-  | 'unproven-reader'
-  | 'shared-key'
-  | 'guessed-server';
+  'vendor' | 'issuer' | 'privileged-user' | 'unproven-reader' | 'shared-key' | 'guessed-server';
 
 /** Workloads and Services are named `NAMESPACE/NAME`. */
 export type FoundEvidence =

@@ -24,11 +24,7 @@ export interface VaultSetupOptions {
  * snapshots-declined, snapshots-failed: only the snapshot Job lacks a setting.
  */
 export type VaultSetupResult =
-  | 'done'
-  | 'unchecked'
-  | 'unfinished'
-  | 'snapshots-declined'
-  | 'snapshots-failed';
+  'done' | 'unchecked' | 'unfinished' | 'snapshots-declined' | 'snapshots-failed';
 
 /**
  * Shows the Vault settings that Chatelaine needs and how they differ from the current ones, and applies them if the

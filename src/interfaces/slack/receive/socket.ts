@@ -126,7 +126,7 @@ export function superviseConnection(options: SuperviseOptions): Connection {
   }
 
   const running = (async () => {
-    for (let failures = 0; !stopping.signal.aborted; ) {
+    for (let failures = 0; !stopping.signal.aborted;) {
       const pause = await runConnection(failures);
       failures = pause === 0 ? 0 : failures + 1;
       if (pause > 0) await clock.sleep(pause, stopping.signal).catch(() => undefined);

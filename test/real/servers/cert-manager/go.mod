@@ -2,7 +2,7 @@
 // 1.11 is the last whose controller is a package of the main module.
 module chatelaine.dev/servers/cert-manager
 
-go 1.25
+go 1.27.0
 
 require github.com/cert-manager/cert-manager v1.11.5
 

@@ -2,6 +2,6 @@
 // CloudNativePG's may import them.
 module github.com/cloudnative-pg/cloudnative-pg/chatelaine
 
-go 1.26
+go 1.27.0
 
 require github.com/cloudnative-pg/cloudnative-pg v1.30.2

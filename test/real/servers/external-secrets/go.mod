@@ -2,7 +2,7 @@
 // A dependency's replacements don't reach the module that uses it, so its one is repeated.
 module chatelaine.dev/servers/external-secrets
 
-go 1.25
+go 1.27.0
 
 require github.com/external-secrets/external-secrets v0.20.4
 

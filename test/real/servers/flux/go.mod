@@ -2,7 +2,7 @@
 // A dependency's replacements don't reach the module that uses it, so they are repeated.
 module chatelaine.dev/servers/flux
 
-go 1.26
+go 1.27.0
 
 require github.com/fluxcd/kustomize-controller v1.9.6
 

@@ -2,7 +2,7 @@
 // A dependency's replacements don't reach the module that uses it, so they are repeated.
 module chatelaine.dev/servers/gitea
 
-go 1.25
+go 1.27.0
 
 require code.gitea.io/gitea v1.24.6
 

@@ -2,7 +2,7 @@
 // BUSL, which allows tests; nothing of it is ever shipped. 1.19 is the last whose sdk is published.
 module chatelaine.dev/servers/hashicorp-vault
 
-go 1.25
+go 1.27.0
 
 require github.com/hashicorp/vault v1.19.0
 

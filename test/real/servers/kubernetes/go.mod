@@ -2,7 +2,7 @@
 // is no source here. Kubernetes names its staging modules by local folders; they are published as v0.34.4.
 module chatelaine.dev/servers/kubernetes
 
-go 1.25
+go 1.27.0
 
 require (
 	go.etcd.io/etcd/server/v3 v3.6.4

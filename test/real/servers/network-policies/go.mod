@@ -2,7 +2,7 @@
 // Requiring External Secrets selects its versions of the Kubernetes libraries, which are then compiled only once.
 module chatelaine.dev/servers/network-policies
 
-go 1.25
+go 1.27.0
 
 require github.com/cloudnativelabs/kube-router/v2 v2.1.0
 

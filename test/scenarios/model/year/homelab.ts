@@ -120,7 +120,7 @@ export class Homelab {
   async settle(): Promise<void> {
     const end = clock.now() + 3 * hourMs;
     await passTime(2000);
-    for (let jobs = 0; hasOpenJournal(this.leases.stored.values()) || jobs < this.jobs.all.size; ) {
+    for (let jobs = 0; hasOpenJournal(this.leases.stored.values()) || jobs < this.jobs.all.size;) {
       if (clock.now() > end) throw new Error('An operation never ended.');
       jobs = this.jobs.all.size;
       await passTime(20_000);

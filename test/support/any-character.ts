@@ -1,6 +1,6 @@
 /** A fast-check arbitrary for Unicode characters. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const surrogates = { first: 0xd800, count: 0x800 };
 

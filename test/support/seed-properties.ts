@@ -1,5 +1,5 @@
 /** Gives property-based tests the same inputs in every run. Set `PROPERTY_SEED` to try others. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 fc.configureGlobal({ seed: Number(process.env['PROPERTY_SEED'] ?? 1) });

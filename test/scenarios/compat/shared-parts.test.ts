@@ -1,5 +1,5 @@
 /* Packing a sample loses nothing. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { expandSample, packSample } from './support/shared-parts.ts';
 

@@ -1,5 +1,5 @@
 import { bech32 } from '@scure/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { commands } from '../../../commands/index.ts';
 import { plainText } from '../../../src/core/cards/card.ts';

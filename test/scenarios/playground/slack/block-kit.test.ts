@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkMessageBlocks, checkView } from '../../../../playground/slack/block-kit.ts';
 import { SlackError } from '../../../../playground/slack/read-call.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isAllowed, parsePolicy } from '../../../../playground/vault/policy.ts';
 import { anyCharacter } from '../../../support/any-character.ts';

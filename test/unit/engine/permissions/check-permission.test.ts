@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { errorCard } from '../../../../src/core/cards/error-card.ts';
 import { ChatelaineError } from '../../../../src/core/errors.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BranchName, RepoPath } from '../../../../src/core/names/git.ts';
 import { CommitId } from '../../../../src/core/names/names.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { readSlackText, splitMarkup } from '../../../../src/interfaces/slack/tokenize-input.ts';
 import { anyCharacter } from '../../../support/any-character.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KeyName } from '../../../../src/core/names/names.ts';
 import { changePatch, isHistoryFull, readChanges } from '../../../../src/keys/metadata/changes.ts';

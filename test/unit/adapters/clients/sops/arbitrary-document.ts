@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Document, Pair, Scalar, YAMLMap } from 'yaml';
 import type { Selection } from '../../../../../src/core/ports/encrypter.ts';
 import { anyCharacter } from '../../../../support/any-character.ts';

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../../../../src/core/clock.ts';
 import type { EncryptionRule } from '../../../../../src/core/ports/encrypter.ts';

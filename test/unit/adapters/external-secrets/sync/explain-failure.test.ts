@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { explainFailure } from '../../../../../src/adapters/external-secrets/sync/explain-failure.ts';
 import { newerFailure } from '../../../../../src/adapters/external-secrets/sync/outcome.ts';

@@ -1,6 +1,6 @@
 /* Every kind of change that writes template expressions, for the tests with and without a real Helm. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { KeyName } from '../../../../../src/core/names/names.ts';
 import type { PathTemplate } from '../../../../../src/core/names/path-templates.ts';
 import type {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { KeyName, ResourceName, VaultPath } from '../../../../../src/core/names/names.ts';
 import { describeProposal } from '../../../../../src/features/pull-requests/manifests/describe.ts';

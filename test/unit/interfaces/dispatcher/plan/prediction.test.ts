@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { PlanStep } from '../../../../../src/core/plan.ts';
 import { externalSecret, workload } from '../../../../support/fake-cluster.ts';

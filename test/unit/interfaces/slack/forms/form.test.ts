@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { channels, people } from '../../../../../playground/slack/seed.ts';
 import { commandFromLine } from '../../../../../src/core/cards/bot-command.ts';

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { commandFromLine } from '../../../../../src/core/cards/bot-command.ts';
 import type { Card, CardState, Inline, StepState, Text } from '../../../../../src/core/cards/card.ts';

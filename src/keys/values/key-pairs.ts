@@ -214,8 +214,8 @@ async function generateRsa(modulusLength: number): Promise<Halves> {
 /** PKCS #8 (RFC 5958) and SubjectPublicKeyInfo (RFC 5280), in PEM. */
 function exportPem({ privateKey, publicKey }: Record<'privateKey' | 'publicKey', KeyObject>): Halves {
   return {
-    secret: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
-    other: publicKey.export({ type: 'spki', format: 'pem' }).toString(),
+    secret: privateKey.export({ type: 'pkcs8', format: 'pem' }),
+    other: publicKey.export({ type: 'spki', format: 'pem' }),
     isPublic: true,
   };
 }

@@ -66,7 +66,7 @@ class Run {
         : { authorization: `Bearer ${tokens[server]}` };
     const type = contentType === undefined ? {} : { 'content-type': contentType };
     const response = await request(urls[server] + path, {
-      method: method as 'GET',
+      method,
       headers: { ...token, ...type },
       body: body === '' ? null : this.#fill(server, path, this.#own(body)),
       dispatcher,

@@ -33,9 +33,10 @@ export async function startControllers(machine: Machine): Promise<void> {
     args: [],
     env: { KUBECONFIG: adminFile },
   });
+  const artifacts = await mkdtemp(join(processes.folder, 'artifacts-'));
   await Promise.all([
     startFluxController(processes, machine, 'source-controller', [
-      `--storage-path=${await mkdtemp(join(processes.folder, 'artifacts-'))}`,
+      `--storage-path=${artifacts}`,
       `--storage-addr=${storage}`,
       `--storage-adv-addr=${storage}`,
     ]),

@@ -377,7 +377,7 @@ describe('removing a whole object', () => {
   });
 
   test('is refused if Flux would have nothing left to build', async () => {
-    const { [file]: only = '' } = whole;
+    const { [file]: only } = whole;
     await expect(
       manifests().remove(
         snapshotOf({ [file]: only, [listing]: 'resources:\n  - ./externalsecret.yaml\n' }),

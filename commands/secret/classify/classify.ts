@@ -47,6 +47,8 @@ const TypedAnswer = z
     `must be PATH/KEY=LOCATION, with one of ${locations.join(', ')}`,
   );
 
+const maxAnswers = 500;
+
 const schema = z.object({
   target: typedName(1).optional().meta({
     title: 'Namespace',
@@ -54,7 +56,7 @@ const schema = z.object({
   }),
   set: z
     .array(TypedAnswer)
-    .max(500)
+    .max(maxAnswers)
     .default([])
     .meta({
       title: 'Answers',

@@ -2,23 +2,25 @@
 
 import { z } from 'zod';
 import { KeyName } from '../../../src/core/names/names.ts';
-import { FreezeScope } from '../../../src/engine/permissions/freeze-scope.ts';
+import { FreezeScope, maxScopes } from '../../../src/engine/permissions/freeze-scope.ts';
 import { reasonArgument } from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { timeArgument } from '../../../src/interfaces/dispatcher/arguments/time.ts';
 import { defineCommand, type WiredTo } from '../../../src/interfaces/dispatcher/command.ts';
 import type { BatchRequest } from '../../../src/workflows/rotation/batch/plan.ts';
-import { maxLeakScopes, separateKeys } from '../../../src/workflows/rotation/leaks/keys.ts';
+import { separateKeys } from '../../../src/workflows/rotation/leaks/keys.ts';
 import { closeLeaks } from './close.ts';
 import { reportLeak } from './report.ts';
 
+const maxKeys = 50;
+
 const schema = z.object({
-  scopes: z.array(FreezeScope).min(1).max(maxLeakScopes).meta({
+  scopes: z.array(FreezeScope).min(1).max(maxScopes).meta({
     title: 'Scope',
     acceptsSeveral: true,
     description:
       'What was exposed: one or more namespaces, secrets, Vault paths, workloads, patterns (such as media/*) or Slack users (such as @U024BE7LH). If only some keys leaked, name them after the secret',
   }),
-  key: z.array(KeyName).max(50).optional().meta({
+  key: z.array(KeyName).max(maxKeys).optional().meta({
     title: 'Key',
     description:
       'Only report this key, even if a namespace has the same name. Repeat the flag for several keys',

@@ -52,6 +52,9 @@ function scopeProblem(text: string): string | undefined {
  */
 export type Touched = readonly string[] | undefined;
 
+/** The most names and patterns that one command takes. */
+export const maxScopes = 20;
+
 export const everything = '**' as FreezeScope;
 
 /**

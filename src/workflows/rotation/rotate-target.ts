@@ -15,7 +15,7 @@ import type { Certificate } from '../../core/ports/certificates.ts';
 import type { Stage } from '../../core/ports/fleet.ts';
 import { quoteIfWord } from '../../core/text.ts';
 import type { RequestContext } from '../../engine/operation.ts';
-import { FreezeScope } from '../../engine/permissions/freeze-scope.ts';
+import { FreezeScope, maxScopes } from '../../engine/permissions/freeze-scope.ts';
 import { findSecretOrCertificate } from '../../engine/permissions/visible-certificates.ts';
 import type { Secret } from '../../engine/permissions/visible-secrets.ts';
 import type { RotationLocation } from '../../keys/metadata/locations.ts';
@@ -135,7 +135,7 @@ async function rotateAsBatch(
   context: RequestContext,
   { target, properties: keys, reason, location, confirm, before, ...flags }: RotateArguments,
 ): Promise<CommandReply> {
-  const scopes = z.array(FreezeScope).max(20).safeParse(target.split(','));
+  const scopes = z.array(FreezeScope).max(maxScopes).safeParse(target.split(','));
   const unusable = [...keys, ...givenFlags(flags).filter((name) => !(name in BatchChoices.shape))];
   if (!scopes.success || unusable.length > 0 || (location !== undefined && location !== 'vault-only'))
     throw invalidBatchArguments(target, unusable);
@@ -184,7 +184,7 @@ function invalidBatchArguments(target: string, unusable: readonly string[]): Cha
     activity: `rotating ${target}`,
     problem:
       unusable.length === 0
-        ? 'the argument is not a valid pattern or list of secrets'
+        ? `the argument is not a valid pattern or list of up to ${maxScopes} secrets`
         : `you can’t specify ${unusable.map((each) => `\`${each}\``).join(', ')} in a bulk rotation`,
     next: 'To rotate several secrets, specify a pattern such as `media/*`, or a list such as `media/sonarr,media/radarr`. Don’t specify keys or a format, because each value keeps its current format.',
   });

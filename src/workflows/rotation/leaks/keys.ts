@@ -15,7 +15,7 @@ import { credentialsPath } from '../../../core/ports/vault.ts';
 import { listKeys } from '../../../core/text.ts';
 import { isPasswordLike } from '../../../core/value-shapes.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
-import type { FreezeScope } from '../../../engine/permissions/freeze-scope.ts';
+import { type FreezeScope, maxScopes } from '../../../engine/permissions/freeze-scope.ts';
 import { maySupplyKey, namesKey } from '../../../engine/permissions/unsupported-paths.ts';
 import { maySupply } from '../../../engine/permissions/visible-secrets.ts';
 import { existingKeys } from '../../../keys/selection/existing.ts';
@@ -199,8 +199,6 @@ export async function listKeysOf(
   return tree && findLeaves(tree).names;
 }
 
-export const maxLeakScopes = 20;
-
 /**
  * Adds the full name of everything else that the scopes can mean, because a path that is left out stays leaked. The
  * preview's button has to repeat the scopes, so the plan only names those that don't fit into one command.
@@ -210,7 +208,7 @@ export async function withEveryReading(
   { scopes, keys }: LeakScope,
 ): Promise<readonly FreezeScope[]> {
   const readings = keys ? await findWiderKeys(context, scopes, keys) : findWiderReadings(context, scopes);
-  return [...new Set([...scopes, ...readings.map(({ name }) => name)])].slice(0, maxLeakScopes);
+  return [...new Set([...scopes, ...readings.map(({ name }) => name)])].slice(0, maxScopes);
 }
 
 /** Like `findWiderReadings`, but only for the paths and roles that have one of the keys. */

@@ -2,7 +2,7 @@
 
 import type { CallToolResult, Tool } from '@modelcontextprotocol/server';
 import { z } from 'zod';
-import { plainText } from '../../../core/cards/card.ts';
+import { type Card, plainText } from '../../../core/cards/card.ts';
 import { packagedFilesNote } from '../../../core/cards/packaged-files.ts';
 import type { CommandResult, ResultEntry } from '../../../core/result/schema.ts';
 import { sanitise } from '../../../core/sanitize.ts';
@@ -69,7 +69,12 @@ const maxLines = 300;
 
 export function toolResult(report: Report): CallToolResult {
   const { result, ...card } = report;
-  const [title = '', ...lines] = renderCard(card, { colours: false, width: 200 }).trimEnd().split('\n');
+  const [title = '', ...lines] = renderCard(withoutRepeatedTable(card, result), {
+    colours: false,
+    width: 200,
+  })
+    .trimEnd()
+    .split('\n');
   const left = lines.length - maxLines;
   const kept = left > 0 ? [...lines.slice(0, maxLines), `  … and ${count(left, 'more line')}`] : lines;
   const shown = [...kept, ...packagedFilesNote(kept.join('\n')).map((note) => `  ${plainText(note)}`)];
@@ -87,6 +92,16 @@ export function toolResult(report: Report): CallToolResult {
     },
     isError,
   };
+}
+
+const maxRepeatedRows = 20;
+
+/** A long table of secrets would reach the agent three times: as text, in `lines`, and as data. */
+function withoutRepeatedTable(card: Card, { externalSecrets = [], keys }: CommandResult): Card {
+  const { table, ...rest } = card;
+  if (table === undefined || keys === undefined || externalSecrets.length <= maxRepeatedRows) return card;
+  const line = `The secrets are in \`structuredContent.result\`. For a table, list up to ${maxRepeatedRows} of them, such as one namespace.`;
+  return { ...rest, lines: [line, ...(card.lines ?? [])] };
 }
 
 /** Warns that a call that counts as an error has had an effect, so that the agent doesn't repeat it. */

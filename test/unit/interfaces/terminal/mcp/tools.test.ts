@@ -34,3 +34,18 @@ test('a snippet keeps its indentation in the structured result', () => {
   const { structuredContent } = toolResult({ state: 'failure', title: 'Title', snippet, result });
   expect(structuredContent).toMatchObject({ snippet });
 });
+
+test.each([
+  [20, 3],
+  [21, 1],
+])('a list of %i secrets names each %i times', (length, times) => {
+  const externalSecrets = Array.from({ length }, (_, at) => ({
+    name: `media/app-${at}`,
+    ready: true,
+    paths: [],
+  }));
+  const table = { columns: ['Secret'], rows: externalSecrets.map(({ name }) => [name]) };
+  const result: CommandResult = { version: 1, outcome: 'answered', externalSecrets, keys: [] };
+  const answer = JSON.stringify(toolResult({ state: 'info', title: 'Title', table, result }));
+  expect(answer.match(/media\/app-7/g)).toHaveLength(times);
+});

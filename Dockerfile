@@ -27,7 +27,7 @@ COPY README.md SECURITY.md CHANGELOG.md /
 COPY docs /docs
 COPY manifests /manifests
 ENV NODE_ENV=production CHATELAINE_CONFIG=/etc/chatelaine/chatelaine.yaml
-# glibc gives back what was needed for the start only. What V8 keeps is limited in src/app/run/bot.ts.
+# glibc gives back what was needed for the start only. What V8 keeps is limited in src/app/run/memory.ts.
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=65536 MALLOC_TRIM_THRESHOLD_=65536
 USER 65532:65532
 ENTRYPOINT ["/nodejs/bin/node", "/app/chatelaine.js"]

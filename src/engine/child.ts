@@ -1,6 +1,8 @@
 /** Runs an operation as part of another, with its state stored in the parent's journal. */
 
 import type { z } from 'zod';
+import type { Call } from '../core/async/call.ts';
+import { copyState } from './journal/copy-state.ts';
 import { changeOf, type Operation, type StepContext } from './operation.ts';
 import type { Touched } from './permissions/freeze-scope.ts';
 
@@ -18,7 +20,7 @@ interface StatePart<Whole, Part> {
 export function narrowContext<Whole, Part>(
   parent: StepContext<Whole>,
   { read, write }: StatePart<Whole, Part>,
-  overrides: Partial<Omit<StepContext<Part>, 'state' | 'save' | 'update'>> = {},
+  overrides: Partial<Omit<StepContext<Part>, 'state' | 'peek' | 'save' | 'update'>> = {},
 ): StepContext<Part> {
   return {
     ...parent,
@@ -26,6 +28,7 @@ export function narrowContext<Whole, Part>(
     get state() {
       return read(parent.state);
     },
+    peek: () => read(parent.state),
     save: (change) => parent.save(write(parent.state, change)),
     update: (change) => parent.update(write(parent.state, change)),
   };
@@ -38,7 +41,9 @@ interface Child<Whole, Schema extends z.ZodObject> {
    * records identify an operation by its ID.
    */
   readonly index: number;
-  /** Finds the child's state in the parent's. */
+  /** Default: the parent's. */
+  readonly call?: Call;
+  /** Finds the child's state in the parent's. It is only parsed again if this returns another object. */
   read(whole: Readonly<Whole>): unknown;
   /** Returns the change to the parent's state that stores the child's new state. */
   replace(whole: Readonly<Whole>, state: z.infer<Schema>): Partial<Whole>;
@@ -52,15 +57,33 @@ export function childContext<Whole, Schema extends z.ZodObject>(
   parent: StepContext<Whole>,
   child: Child<Whole, Schema>,
 ): StepContext<z.infer<Schema>> {
-  const read = (whole: Readonly<Whole>): z.infer<Schema> => child.operation.state.parse(child.read(whole));
-  const write = (whole: Readonly<Whole>, change: Partial<z.infer<Schema>>): Partial<Whole> =>
-    child.replace(whole, { ...read(whole), ...change });
-  const ports = parent.portsFor(() => touchedByChild(child.operation, read(parent.state)));
-  const passGate = parent.gateFor(() => changeOf(child.operation, read(parent.state)));
+  type State = z.infer<Schema>;
+  let last: { readonly stored: unknown; readonly state: State } | undefined;
+  // A step reads its state hundreds of times, and the parent's holds those of all other children.
+  function peek(): State {
+    const stored = child.read(parent.peek());
+    if (last === undefined || last.stored !== stored)
+      last = { stored, state: child.operation.state.parse(stored) };
+    return last.state;
+  }
+  const inParent = (change: Partial<State>): Partial<Whole> =>
+    child.replace(parent.peek(), { ...peek(), ...change });
   const id = `${parent.id}-${child.index + 1}`;
-  // Two children may wait for the same workload, one after the other.
-  const within: StepContext<Whole>['within'] = (ms, name) => parent.within(ms, name && `${id} ${name}`);
-  return narrowContext(parent, { read, write }, { ...ports, passGate, id, within });
+  return {
+    ...parent,
+    ...parent.portsFor(() => touchedByChild(child.operation, peek())),
+    passGate: parent.gateFor(() => changeOf(child.operation, peek())),
+    id,
+    call: child.call ?? parent.call,
+    // Two children may wait for the same workload, one after the other.
+    within: (ms, name) => parent.within(ms, name && `${id} ${name}`),
+    get state() {
+      return copyState(peek());
+    },
+    peek,
+    save: (change) => parent.save(inParent(change)),
+    update: (change) => parent.update(inParent(change)),
+  };
 }
 
 /** Where a parent stores the index of its child's next step. */

@@ -40,6 +40,7 @@ const atOnce: Record<{ [Name in keyof Ports]: AtOnce<Ports[Name]> }[keyof Ports]
   definingObjects: true,
   reviewedSources: true,
   workloadsUsing: true,
+  secretsNamedBy: true,
   unreadyWorkloads: true,
   secretContents: true,
   stores: true,

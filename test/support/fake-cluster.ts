@@ -231,6 +231,12 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     return { keys: [], readKeys: [], isComplete: false, ignoresValues: false };
   }
 
+  secretsNamedBy({ namespace, name }: ObjectName) {
+    return this.workloads
+      .filter(({ workload: each }) => each.namespace === namespace && each.name === name)
+      .map(({ secret }) => secret);
+  }
+
   unreadyWorkloads() {
     return [];
   }

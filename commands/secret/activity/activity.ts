@@ -5,6 +5,7 @@ import type { Text } from '../../../src/core/cards/card.ts';
 import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { staleCacheLines } from '../../../src/core/ports/cluster.ts';
 import { count } from '../../../src/core/text.ts';
+import { describeDuration } from '../../../src/core/time.ts';
 import { isTypedDuration, resolveTypedTime, withoutAgo } from '../../../src/core/typed-time.ts';
 import { timeArgument } from '../../../src/interfaces/dispatcher/arguments/time.ts';
 import { commandPart, defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
@@ -113,6 +114,7 @@ export const activity = defineCommand({
           ...uncheckedLines(unchecked),
           ...(hasKey ? [] : ['Incidents aren’t shown, because reading them requires a signing key.']),
           ...unreadableLines(unreadable, written.why ?? roles.why),
+          ...cacheLines(written.ageMs),
           ...staleCacheLines(cluster),
           ...coverageLines(issued.note, rejected, person !== undefined),
         ],
@@ -154,6 +156,13 @@ function unreadableLines(paths: number, why: string | undefined): readonly strin
   return paths === 0
     ? []
     : [`Chatelaine couldn’t read ${count(paths, 'Vault path')} (${why}), so some changes may be missing.`];
+}
+
+function cacheLines(ageMs: number): readonly string[] {
+  const period = describeDuration(Math.max(ageMs, 1_000));
+  return ageMs === 0
+    ? []
+    : [`A version that was written directly in Vault in the last ${period} is only listed if it has synced.`];
 }
 
 function coverageLines(

@@ -24,11 +24,12 @@ function sumUnreadable(results: readonly Unreadable[]): Unreadable {
 export async function writtenVersions(
   mounts: readonly MountSecrets[],
   from: number,
-): Promise<Unreadable & { readonly versions: readonly DatedVersion[] }> {
+): Promise<Unreadable & Pick<Coverage, 'ageMs'> & { readonly versions: readonly DatedVersion[] }> {
   const all = await Promise.all(
     mounts.map(({ context, secrets }) => context.rotations.written(secrets, from, context.call)),
   );
-  return { ...sumUnreadable(all), versions: all.flatMap(({ versions }) => versions) };
+  const ageMs = Math.max(0, ...all.map((each) => each.ageMs));
+  return { ...sumUnreadable(all), ageMs, versions: all.flatMap(({ versions }) => versions) };
 }
 
 /**

@@ -84,6 +84,9 @@ export class SecretIndex {
   readonly #stale = new Set<string>();
   readonly #byPath = new MultiMap();
   readonly #byStore = new MultiMap();
+  readonly #byNamespace = new MultiMap();
+  /** An entry is dropped when its ExternalSecret or one of that one's stores changes. */
+  readonly #owners = new WeakMap<SecretSummary, SecretOwner>();
   /** Maps a target Secret to the ExternalSecrets that put annotations for other tools on it. */
   readonly #annotatedTargets = new MultiMap();
   /** Maps a target Secret to the ExternalSecrets that put Flux's watch label on it. */
@@ -105,6 +108,7 @@ export class SecretIndex {
     const key = formatObjectName(summary.name);
     this.#unlink(key);
     this.#summaries.set(key, withEarlierSyncs(summary, this.#summaries.get(key)));
+    this.#byNamespace.add(summary.name.namespace, key);
     for (const store of storesOf(summary)) this.#byStore.add(store, key);
     if (summary.toolAnnotations !== undefined) this.#annotatedTargets.add(targetOf(summary), key);
     if (summary.watchedByFlux) this.#watchedTargets.add(targetOf(summary), key);
@@ -117,6 +121,7 @@ export class SecretIndex {
     this.#unlink(key);
     this.#drop(key);
     this.#summaries.delete(key);
+    this.#byNamespace.delete(name.namespace, key);
     this.#stale.delete(key);
   }
 
@@ -326,25 +331,30 @@ export class SecretIndex {
 
   /** The ExternalSecrets of a namespace, including those that don't read the bot's mount. */
   ownersIn(namespace: QualifiedNamespace, name?: ResourceName): readonly SecretOwner[] {
-    const candidates =
-      name === undefined ? [...this.#summaries.values()] : [this.summary({ namespace, name })];
-    return candidates
-      .filter((summary): summary is SecretSummary => summary?.name.namespace === namespace)
-      .map((summary) => ({
-        ...summary.name,
-        secret: ['Owner', 'Orphan', 'CreateOrMerge'].includes(summary.creationPolicy)
-          ? summary.targetSecret
-          : undefined,
-        ...(this.#hasOtherSources(summary) && { hasOtherSources: true as const }),
-        ...textKeysOf(summary),
-      }));
+    const summaries = name === undefined ? this.#summariesIn(namespace) : [this.summary({ namespace, name })];
+    return summaries.filter((each) => each !== undefined).map((each) => this.#ownerOf(each));
+  }
+
+  #ownerOf(summary: SecretSummary): SecretOwner {
+    const owner = this.#owners.get(summary) ?? {
+      ...summary.name,
+      secret: ['Owner', 'Orphan', 'CreateOrMerge'].includes(summary.creationPolicy)
+        ? summary.targetSecret
+        : undefined,
+      ...(this.#hasOtherSources(summary) && { hasOtherSources: true as const }),
+      ...textKeysOf(summary),
+    };
+    this.#owners.set(summary, owner);
+    return owner;
   }
 
   /** The Secrets that those write to, also by merging. */
   targetsIn(namespace: QualifiedNamespace): readonly ResourceName[] {
-    return [...this.#summaries.values()].flatMap((each) =>
-      each.name.namespace === namespace ? each.targetSecret : [],
-    );
+    return this.#summariesIn(namespace).map(({ targetSecret }) => targetSecret);
+  }
+
+  #summariesIn(namespace: QualifiedNamespace): readonly SecretSummary[] {
+    return [...this.#byNamespace.get(namespace)].flatMap((key) => this.#summaries.get(key) ?? []);
   }
 
   #hasOtherSources(summary: SecretSummary): boolean {
@@ -426,7 +436,7 @@ export class SecretIndex {
 
   /** The ExternalSecrets that might refer to a path, through any store that isn't known to read another Vault. */
   possibleReadersOf(path: VaultPath, through?: 'other-stores'): readonly ObjectName[] {
-    return [...this.#summaries.values()]
+    return this.#usersOfStores((store) => through === undefined || this.#layouts.get(store) === undefined)
       .filter((summary) => {
         const { name, choice } = summary;
         const storeOf = (store: StoreRef): StoreSummary | undefined =>
@@ -443,6 +453,13 @@ export class SecretIndex {
       })
       .map(({ name }) => name)
       .toSorted(byName);
+  }
+
+  #usersOfStores(isWanted: (store: string) => boolean): readonly SecretSummary[] {
+    const users = [...this.#byStore.keys()]
+      .filter(isWanted)
+      .flatMap((store) => [...this.#byStore.get(store)]);
+    return [...new Set(users)].flatMap((key) => this.#summaries.get(key) ?? []);
   }
 
   #mayRead(reference: Reference, store: StoreSummary | undefined, path: VaultPath): boolean {
@@ -499,8 +516,9 @@ export class SecretIndex {
   }
 
   isArgoCdCredential(namespace: QualifiedNamespace, secret: ResourceName): boolean {
-    const target = `${namespace}/${secret}`;
-    return [...this.#summaries.values()].some((each) => each.isArgoCdCredential && targetOf(each) === target);
+    return this.#summariesIn(namespace).some(
+      (each) => each.isArgoCdCredential && each.targetSecret === secret,
+    );
   }
 
   stores(scope?: 'any-mount'): readonly Store[] {
@@ -520,7 +538,11 @@ export class SecretIndex {
   }
 
   #storeChanged(store: string): void {
-    for (const key of this.#byStore.get(store)) this.#stale.add(key);
+    for (const key of this.#byStore.get(store)) {
+      this.#stale.add(key);
+      const summary = this.#summaries.get(key);
+      if (summary !== undefined) this.#owners.delete(summary);
+    }
   }
 
   #refresh(): void {

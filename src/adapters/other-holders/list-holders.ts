@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import { attempt, isRecoverable } from '../../core/async/interruption.ts';
+import { reuseRead } from '../../core/async/shared-reads.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
 import { Namespace, type QualifiedNamespace } from '../../core/names/names.ts';
 import type { UnverifiableHolder } from '../../core/ports/other-holders.ts';
@@ -14,18 +15,24 @@ import { type KubernetesApi, undefinedIfMissing } from '../clients/kubernetes/ap
 import { listPages } from '../clients/kubernetes/list.ts';
 import { describeResource, type ResourceKind, resources } from '../clients/kubernetes/resources.ts';
 
-export interface HolderSource {
+export interface HolderSource<Item = unknown> {
   readonly kind: ResourceKind;
   /** Default: every namespace. */
   readonly namespace?: QualifiedNamespace;
   readonly fieldSelector?: string;
   /**
+   * Reduces an object to what any search needs from it, including its `metadata.namespace` and `metadata.name`. The
+   * searches that share their reads then keep only that, and parse each object once.
+   */
+  readonly summarise?: (object: unknown) => Item;
+  /**
    * Returns how the object gets the value, or undefined if it doesn't. `kind` and `name` replace the object's own.
    * Throws a ZodError for an object that it can't parse.
    */
-  readonly inspect: (
-    object: unknown,
-  ) => (Pick<UnverifiableHolder, 'reason'> & Partial<UnverifiableHolder>) | undefined;
+  inspect(
+    this: void,
+    object: Item,
+  ): (Pick<UnverifiableHolder, 'reason'> & Partial<UnverifiableHolder>) | undefined;
 }
 
 /**
@@ -37,21 +44,42 @@ export async function listHolders(
   source: HolderSource,
   call: Call,
 ): Promise<readonly UnverifiableHolder[] | undefined> {
-  const { kind, namespace, fieldSelector } = source;
-  const where = { kind, namespace };
-  const activity = `listing ${describeResource(where)}`;
-  const fetch = (query: Readonly<Record<string, string>>) =>
-    api.get(where, activity, call, { ...query, ...(fieldSelector !== undefined && { fieldSelector }) });
+  const { kind, namespace, summarise } = source;
   const holders: UnverifiableHolder[] = [];
   try {
-    for await (const { items } of listPages({ verb: 'list', where, activity }, fetch))
-      holders.push(...(items ?? []).flatMap((object) => holderIn(source, object) ?? []));
+    const pages =
+      summarise === undefined
+        ? readPages(api, source, call)
+        : await reuseRead(call, [api, `summaries of ${kind} ${namespace}`], (own) =>
+            readAllPages(api, source, own),
+          );
+    for await (const items of pages)
+      holders.push(...items.flatMap((object) => holderIn(source, object) ?? []));
     return holders;
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
     const unlisted = await unlistedKind(api, kind, error, call);
     return unlisted && [...holders, unlisted];
   }
+}
+
+async function* readPages(
+  api: KubernetesApi,
+  { kind, namespace, fieldSelector, summarise }: HolderSource,
+  call: Call,
+): AsyncGenerator<readonly unknown[]> {
+  const where = { kind, namespace };
+  const activity = `listing ${describeResource(where)}`;
+  const fetch = (query: Readonly<Record<string, string>>) =>
+    api.get(where, activity, call, { ...query, ...(fieldSelector !== undefined && { fieldSelector }) });
+  for await (const { items } of listPages({ verb: 'list', where, activity }, fetch))
+    yield (items ?? []).map((object) => summarise?.(object) ?? object);
+}
+
+async function readAllPages(...read: Parameters<typeof readPages>): Promise<readonly (readonly unknown[])[]> {
+  const pages: (readonly unknown[])[] = [];
+  for await (const page of readPages(...read)) pages.push(page);
+  return pages;
 }
 
 /** Returns the entry that stands for a kind that couldn't be listed, or undefined if the kind isn't installed. */
@@ -72,15 +100,15 @@ export async function unlistedKind(
 const Named = z.object({ metadata: z.object({ namespace: Namespace, name: z.string().max(253) }) });
 
 function holderIn({ kind, inspect }: HolderSource, object: unknown): UnverifiableHolder | undefined {
-  const name = Named.safeParse(object).data?.metadata ?? { name: 'with an invalid name' };
+  const name = () => Named.safeParse(object).data?.metadata ?? { name: 'with an invalid name' };
   try {
     const found = inspect(object);
-    return found && { kind, ...name, ...found };
+    return found && { kind, ...name(), ...found };
   } catch (error) {
     if (!(error instanceof z.ZodError)) throw error;
     return {
       kind,
-      ...name,
+      ...name(),
       reason: { code: 'resource-unparsable' },
     };
   }

@@ -34,13 +34,39 @@ const Pod = z.object({
   }),
 });
 
-/** `PodSpec` leaves out the literal values of environment variables. */
-const WithSpec = z.object({ spec: PodSpec });
-
 interface PodFacts {
   readonly createdAt: number;
+  readonly isEnding: boolean;
+  readonly isRollout: boolean;
+  readonly owner: Owner | undefined;
   readonly agent: WorkloadSummary['agent'];
-  readonly rollout: WorkloadSummary | undefined;
+  /** As JSON. Searching the text is much faster than parsing the spec of every pod in the namespace. */
+  readonly spec: string;
+}
+
+interface PodSummary {
+  readonly metadata: { readonly namespace: unknown; readonly name: unknown };
+  /** Undefined if the pod can't be parsed. */
+  readonly facts: PodFacts | undefined;
+}
+
+function summarisePod(object: unknown): PodSummary {
+  const raw = Object(object) as {
+    readonly metadata?: PodSummary['metadata'] | null;
+    readonly spec?: unknown;
+  };
+  const parsed = Pod.safeParse(object).data?.metadata;
+  return {
+    metadata: { namespace: raw.metadata?.namespace, name: raw.metadata?.name },
+    facts: parsed && {
+      createdAt: Date.parse(parsed.creationTimestamp ?? ''),
+      isEnding: parsed.deletionTimestamp != null,
+      isRollout: parsed.labels?.[rolloutHashLabel] !== undefined,
+      owner: parsed.ownerReferences.find(({ controller }) => controller),
+      agent: agentReadsOf(parsed.annotations),
+      spec: JSON.stringify(raw.spec ?? {}),
+    },
+  };
 }
 
 /** Describes how to search a namespace for such pods. */
@@ -48,19 +74,19 @@ export function podSource(
   context: HoldersContext,
   namespace: QualifiedNamespace,
   locations: ValueLocations,
-): HolderSource {
+): HolderSource<PodSummary> {
   const secrets = locations.secrets.filter((each) => each.namespace === namespace);
   const includesEndingPods = secrets.some((each) => each.includesEndingPods);
-  const isIgnored = (deletedAt: string | null | undefined): boolean =>
-    deletedAt != null && !includesEndingPods;
+  const names = secrets.map(({ name }) => `"${name}"`);
   const unreported = (owner: WorkloadSummary): readonly SecretLocation[] =>
     includesEndingPods && (owner.workload.kind === 'CronJob' || owner.replicas === 0)
       ? secrets
       : missingFromTemplate(owner, secrets);
 
-  function explain(object: unknown, { createdAt, agent, rollout }: PodFacts): Reason | undefined {
+  function explain(pod: PodFacts, rollout: WorkloadSummary | undefined): Reason | undefined {
+    const { createdAt, agent } = pod;
     const unwatched = secrets.filter(({ name }) => !isCoveredBy(rollout, name, createdAt));
-    const use = explainUse(object, createdAt, unwatched);
+    const use = explainUse(pod, unwatched);
     if (use?.code === 'unwatched-pods' || rollout?.agent !== undefined) return use;
     return explainAgent(context, { namespace, agent }, locations) ?? use;
   }
@@ -68,20 +94,17 @@ export function podSource(
     kind: 'Pod',
     namespace,
     fieldSelector: 'status.phase!=Succeeded,status.phase!=Failed',
-    inspect(object) {
-      const { metadata } = Pod.parse(object);
-      const { creationTimestamp, deletionTimestamp, labels, annotations, ownerReferences } = metadata;
-      const owner = ownerReferences.find(({ controller }) => controller);
+    summarise: summarisePod,
+    inspect({ facts: pod }) {
+      if (pod === undefined) return { reason: { code: 'resource-unparsable' } };
+      const { owner, isRollout } = pod;
+      if (pod.isEnding && !includesEndingPods) return undefined;
+      if (pod.agent === undefined && !names.some((name) => pod.spec.includes(name))) return undefined;
       // Don't match a Rollout's pod to a Deployment by name, because an Argo Rollout often has the same name as the
       // Deployment from which it takes its pod template.
-      const isRollout = labels?.[rolloutHashLabel] !== undefined;
-      if (isIgnored(deletionTimestamp)) return undefined;
-      const createdAt = Date.parse(creationTimestamp ?? '');
       const workload = isRollout ? undefined : watchedOwnerOf(context, namespace, owner);
       const rollout = isRollout ? rolloutOf(context, namespace, owner) : undefined;
-      const reason = workload
-        ? explainUse(object, createdAt, unreported(workload))
-        : explain(object, { createdAt, agent: agentReadsOf(annotations), rollout });
+      const reason = workload ? explainUse(pod, unreported(workload)) : explain(pod, rollout);
       return reason && holderOf(reason, owner);
     },
   };
@@ -97,18 +120,13 @@ function holderOf(reason: Reason, owner: Owner | undefined): ReturnType<HolderSo
   };
 }
 
-function explainUse(
-  object: unknown,
-  createdAt: number,
-  secrets: readonly SecretLocation[],
-): Reason | undefined {
+function explainUse({ spec, createdAt }: PodFacts, secrets: readonly SecretLocation[]): Reason | undefined {
   const changed = secrets.filter(
     ({ currentSince = Number.POSITIVE_INFINITY }) => !(createdAt > currentSince),
   );
-  // Searching the text is much faster than parsing the spec of every pod in the namespace.
-  const text = changed.length === 0 ? '' : JSON.stringify((object as { readonly spec?: unknown }).spec ?? {});
-  if (!changed.some(({ name }) => text.includes(`"${name}"`))) return undefined;
-  const references = secretReferencesOf(WithSpec.parse(object).spec).filter((each) =>
+  if (!changed.some(({ name }) => spec.includes(`"${name}"`))) return undefined;
+  // `PodSpec` leaves out the literal values of environment variables.
+  const references = secretReferencesOf(PodSpec.parse(JSON.parse(spec))).filter((each) =>
     changed.some(({ name, keys }) => each.secret === name && readsAnyKey(each, keys)),
   );
   if (references.some(isFixedAtStart)) return { code: 'unwatched-pods' };

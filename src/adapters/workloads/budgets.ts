@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
+import { reuseRead } from '../../core/async/shared-reads.ts';
 import { fallBackOn } from '../../core/errors.ts';
 import type { WorkloadName } from '../../core/ports/workloads.ts';
 import { listOf, StringMap } from '../clients/kubernetes/fields.ts';
@@ -39,9 +40,9 @@ export async function budgetsOf(
   call: Call,
 ): Promise<readonly string[] | undefined> {
   const where = { kind: 'PodDisruptionBudget', namespace: workload.namespace } as const;
-  const listed = await listInNamespace(context.api, where, call).catch(
-    fallBackOn(['kubernetes-denied', 'kubernetes-missing'], []),
-  );
+  const listed = await reuseRead(call, [context.api, `budgets in ${workload.namespace}`], (own) =>
+    listInNamespace(context.api, where, own),
+  ).catch(fallBackOn(['kubernetes-denied', 'kubernetes-missing'], []));
   if (listed.length === 0) return [];
   const budgets = Budgets.safeParse(listed).data;
   const labels = await readPodLabels(context, workload, call);

@@ -47,6 +47,7 @@ export class WorkloadIndex {
   readonly #lastViews = new WeakMap<WorkloadSummary, { readonly secret: string; readonly view: Workload }>();
   readonly #bySecret = new MultiMap();
   readonly #unready = new Map<string, UnreadyWorkload>();
+  readonly #withAgent = new Map<string, WorkloadSummary>();
   readonly #byAccount = new MultiMap();
   readonly #accountsBySecret = new MultiMap();
   readonly #accounts = new Map<string, PullAccount>();
@@ -110,6 +111,7 @@ export class WorkloadIndex {
         revision: rollout.revision,
         isDown: rollout.ready === 0,
       });
+    if (summary.agent !== undefined) this.#withAgent.set(key, summary);
     const part = operatorPartOf(summary);
     if (part !== undefined) this.#operatorParts.set(key, { part, summary });
     for (const secret of secretNamesOf(summary)) this.#bySecret.add(`${namespace}/${secret}`, key);
@@ -127,6 +129,7 @@ export class WorkloadIndex {
     this.#summaries.delete(key);
     this.#operatorParts.delete(key);
     this.#unready.delete(key);
+    this.#withAgent.delete(key);
   }
 
   putAccount(account: PullAccount): void {
@@ -154,6 +157,14 @@ export class WorkloadIndex {
     return [...this.#unready.values()];
   }
 
+  /** Implements `Workloads.secretsNamedBy`. */
+  secretsNamedBy(workload: WorkloadName): readonly string[] {
+    const summary = this.summary(workload);
+    if (summary === undefined) return [];
+    const account = this.#accounts.get(`${workload.namespace}/${summary.imagePullAccount ?? ''}`);
+    return [...secretNamesOf(summary), ...(account?.pullSecrets ?? [])];
+  }
+
   /** The Secrets that the workloads of a namespace name, sorted. */
   secretsIn(namespace: QualifiedNamespace): readonly ResourceName[] {
     const keys = [...this.#bySecret.keys()].filter((key) => key.startsWith(`${namespace}/`));
@@ -164,7 +175,7 @@ export class WorkloadIndex {
 
   /** The workloads whose pods get secrets from the Vault Agent Injector. */
   withAgent(): readonly WorkloadSummary[] {
-    return [...this.#summaries.values()].filter(({ agent }) => agent !== undefined);
+    return [...this.#withAgent.values()];
   }
 
   /** The Deployments of External Secrets. */

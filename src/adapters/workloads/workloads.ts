@@ -20,6 +20,10 @@ export function createWorkloads(options: WorkloadsOptions): Workloads {
       options.requireWorkloads();
       return options.index.using(namespace, secret);
     },
+    secretsNamedBy(workload) {
+      options.requireWorkloads();
+      return options.index.secretsNamedBy(workload);
+    },
     unreadyWorkloads: () => options.index.unready(),
     ...options.holderSearch,
     pods: (scope, call) => listPods(options, scope, call),

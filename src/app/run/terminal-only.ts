@@ -31,6 +31,7 @@ import { runCompletion } from '../complete.ts';
 import { recordChecks } from '../doctor/record-checks.ts';
 import { fromFeatures } from '../features.ts';
 import { runTrial } from '../try/try.ts';
+import { tuneForCommands } from './memory.ts';
 import { readyTimeoutMs } from './runner.ts';
 
 /** Runs a command that exists only in a terminal. `options.words` holds its arguments. Returns the exit code. */
@@ -143,6 +144,7 @@ function sessionOf(command: string, options: CliOptions): TerminalSession {
 async function serveAgent({ config, words }: CliOptions): Promise<number> {
   if (words.length > 0) return printUsageError('mcp takes no arguments', 'mcp');
   const loaded = loadConfiguration(config, { terminal: true });
+  tuneForCommands();
   const server = serveMcp({
     commands,
     input: process.stdin,

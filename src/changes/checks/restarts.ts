@@ -5,6 +5,7 @@ import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { PlanContext } from '../delivery/plan/context.ts';
 import type { DeliveryState } from '../delivery/state.ts';
+import { readMetadataOnce } from '../holders/read-path.ts';
 import { readersUsedBy } from '../holders/used-secrets.ts';
 import { type UsedPath, withRestartsHeld } from './held-restarts.ts';
 
@@ -30,7 +31,7 @@ export async function readPaths(
     if (known !== undefined) return known;
     // The bot has no unfinished write in a path that is gone, or to which it has no access.
     const orNone = fallBackOn(['vault-missing', 'vault-deleted', 'vault-denied'], undefined);
-    const metadata = await vault.metadata(path, call).catch(orNone);
+    const metadata = await readMetadataOnce(vault, path, call).catch(orNone);
     return metadata === undefined ? [] : { path, metadata, keys: [] };
   });
   return (await Promise.all(paths)).flat();

@@ -12,10 +12,12 @@ export function readersUsedBy(
   if (consumers.length === 0) return [];
   const namespaces = new Set(consumers.map(({ namespace }) => namespace));
   const names = new Set(consumers.map(formatWorkload));
+  const secrets = new Set(consumers.flatMap((each) => workloads.secretsNamedBy(each)));
   return secretSync
     .externalSecrets()
     .filter(
       ({ namespace, targetSecret }) =>
+        secrets.has(targetSecret) &&
         namespaces.has(namespace) &&
         workloads.workloadsUsing(namespace, targetSecret).some((each) => names.has(formatWorkload(each))),
     );

@@ -4,6 +4,7 @@ import { decisionCall } from '../../core/async/decision.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import { mapConcurrently } from '../../core/async/map-concurrently.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
+import { withFreshReads } from '../../core/async/shared-reads.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { SecretMetadata } from '../../core/ports/vault.ts';
 import type { StepContext } from '../../engine/operation.ts';
@@ -46,10 +47,7 @@ export async function checkLeaks(
   const { path, version, keys } = delivered;
   const metadata = await readMetadata(context, delivered);
   if (metadata === undefined) return undefined;
-  const planning = inspectionContextOf(context, context.state);
-  const found = await mapConcurrently(leaksToCheck(context, metadata, delivered), maxConcurrentKeys, (leak) =>
-    checkLeak(planning, context.state, { path, metadata }, leak),
-  );
+  const found = await checkEach(context, { path, metadata }, leaksToCheck(context, metadata, delivered));
   const own = found.filter(({ key }) => isWithinKeys(keys, key));
   addHolders(
     context,
@@ -123,6 +121,18 @@ interface CheckedLeak {
   readonly key: KeyName;
   readonly holders: readonly OtherHolder[];
   readonly hold?: LeakHold | undefined;
+}
+
+async function checkEach(
+  context: StepContext<Delivery>,
+  stored: { readonly path: VaultPath; readonly metadata: SecretMetadata },
+  leaks: readonly LeakInPods[],
+): Promise<readonly CheckedLeak[]> {
+  if (leaks.length === 0) return [];
+  const { state } = context;
+  return withFreshReads(inspectionContextOf(context, state), (planning) =>
+    mapConcurrently(leaks, maxConcurrentKeys, (leak) => checkLeak(planning, state, stored, leak)),
+  );
 }
 
 function checkLeak(

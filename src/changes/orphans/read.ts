@@ -2,6 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
+import { reuseRead } from '../../core/async/shared-reads.ts';
 import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
 import type { ValueLocations } from '../../core/ports/other-holders.ts';
 import type { SecretSync } from '../../core/ports/secret-sync.ts';
@@ -34,8 +35,11 @@ export async function readOrphans(
 ): Promise<Orphans> {
   // Such a CLI can never read a record, and can't change anything.
   if (ports.noSigningKey !== undefined) return { orphans: [] };
+  const { records } = ports;
   return attempt(call, async (): Promise<Orphans> => {
-    const { readable, rejected } = await ports.records.of(orphanedSecrets).scan(call);
+    const { readable, rejected } = await reuseRead(call, [records, orphanedSecrets.name], (own) =>
+      records.of(orphanedSecrets).scan(own),
+    );
     const orphans = readable.flatMap(({ record }) => orphansOf(ports, record));
     const [first] = rejected;
     return { orphans, problem: first && `the Lease ${first.lease.name} ${first.reason}` };

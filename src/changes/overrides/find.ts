@@ -57,7 +57,8 @@ function isKnownKey(
     templateKeys?.includes(key) ?? (isPlain === true && reads.some(({ secretKey }) => secretKey === key));
   return secretSync
     .secretOwners(namespace)
-    .flatMap((owner) => (owner.secret === secret && secretSync.externalSecret(owner)) || [])
+    .filter((owner) => owner.secret === secret)
+    .flatMap((owner) => secretSync.externalSecret(owner) ?? [])
     .some(listsKey);
 }
 

@@ -2,6 +2,7 @@
 
 import { isInterruption } from '../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../core/async/retry.ts';
+import { withSharedReads } from '../../core/async/shared-reads.ts';
 import type { KeyName } from '../../core/names/names.ts';
 import type { MetadataChange, MetadataPatch, SecretMetadata } from '../../core/ports/vault.ts';
 import type { StepContext } from '../../engine/operation.ts';
@@ -133,7 +134,7 @@ async function recordKeys(context: StepContext<VersionState>, delivered: Deliver
   try {
     const call = context.within(timeoutMs);
     const { keys, earlier = [] } = await retryWhileUnavailable(context.clock, call, () =>
-      findKeysToRecord({ ...context, call }, delivered),
+      withSharedReads({ ...context, call }, (sharing) => findKeysToRecord(sharing, delivered)),
     );
     if (keys?.length === 0) return;
     const used = await findUsage(context, version, { keys, earlier });
@@ -175,7 +176,9 @@ async function findUsage(
   const keys = recorded ?? [...own, ...earlier];
   const isWholePlan = recorded === undefined && earlier.length === 0;
   const planning = inspectionContextOf(context, state);
-  const unused = await findUnusedKeys(planning, state, { path: state.path, keys, isWholePlan });
+  const unused = await withSharedReads(planning, (sharing) =>
+    findUnusedKeys(sharing, state, { path: state.path, keys, isWholePlan }),
+  );
   if (unused.length === 0) return undefined;
   context.update({ unusedKeys: unused.filter((key) => own.includes(key)) });
   return usage(version, keys, unused);

@@ -3,6 +3,7 @@
 import { say, suggest } from '../cards/message.ts';
 import { ChatelaineError } from '../errors.ts';
 import type { Actor } from '../names/names.ts';
+import type { ReadSet } from './read-set.ts';
 import { type StartTimer, startTimer } from './timer.ts';
 
 /**
@@ -57,6 +58,10 @@ export interface Call {
   readonly isDryRun?: true;
   /** Set if the answers decide what the bot does, so that its reads wait longer. See decision.ts. */
   readonly isDeciding?: true;
+  /** Set while the searches of one plan or verdict share their reads. */
+  readonly reads?: ReadSet | undefined;
+  /** Set for a task that runs beside others. See peers.ts. */
+  readonly awaitPeers?: ((signal: AbortSignal) => Promise<ReadSet>) | undefined;
   /** Told how many of the Vault paths have been read, if a user is watching. */
   readonly onRead?: ((done: number, total: number) => void) | undefined;
 }

@@ -9,7 +9,7 @@ const immutable = new WeakSet<object>();
  * Returns a copy through which a step can't change the state. The items of long lists are frozen and shared instead of
  * copied, because a batch has up to a thousand items and reads its state dozens of times for each.
  */
-export function copyState(state: Readonly<Record<string, unknown>>): Record<string, unknown> {
+export function copyState<State extends object>(state: State): State {
   const lists = Object.entries(state).filter(
     (entry): entry is [string, unknown[]] => Array.isArray(entry[1]) && entry[1].length >= longList,
   );

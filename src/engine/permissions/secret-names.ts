@@ -79,6 +79,18 @@ export function spellNames(nameable: Nameable, wanted: readonly Spelling[]): rea
   return wanted.flatMap((spelling): readonly Name[] => spellings[spelling](nameable));
 }
 
+/**
+ * Whether a word in lower case may be one of the secret's names, other than those with a kind. Spelling them all is
+ * slow for ten thousand secrets.
+ */
+export function mayBeCalled({ secret, paths }: Nameable, word: string): boolean {
+  return (
+    !word.includes('/') ||
+    word.startsWith(locate(noFocus, secret).namespace) ||
+    paths().some((path) => word.endsWith(lowerCase(path)))
+  );
+}
+
 export interface NameMatch<Subject extends Nameable> extends Name {
   readonly of: Subject;
 }
@@ -90,7 +102,9 @@ export function matchName<Subject extends Nameable>(
   order: Order,
 ): readonly NameMatch<Subject>[] {
   for (const step of order) {
-    const matches = subjects.flatMap((of) =>
+    const hasKinds = step.some((each) => each.startsWith('kind/'));
+    const candidates = hasKinds ? subjects : subjects.filter((each) => mayBeCalled(each, word));
+    const matches = candidates.flatMap((of) =>
       spellNames(of, step).flatMap((name) => (lowerCase(name.text) === word ? { ...name, of } : [])),
     );
     if (matches.length > 0) return matches;

@@ -59,7 +59,7 @@ export interface DatedVersion {
   readonly metadata: StoredEntries;
 }
 
-interface VersionReport extends ReadSummary {
+interface VersionReport extends ReadSummary, Pick<Coverage, 'ageMs'> {
   readonly versions: readonly DatedVersion[];
 }
 
@@ -87,6 +87,8 @@ export function overdueName(rotation: PathReaders): string {
 
 /** How many changes `latest` returns. */
 const maxLatest = 10;
+
+const maxPathsToReadAgain = 200;
 
 interface CacheOptions extends Pick<Catalog, 'issuers' | 'loginChecks' | 'rotationsPerDay'> {
   readonly vault: Pick<
@@ -287,10 +289,18 @@ export class MetadataCache {
     else await this.#rolePolicies.set({ ...policy, days }, call);
   }
 
-  /** Lists the versions written at or after `since`, newest first. */
+  /**
+   * Lists the versions written at or after `since`, newest first. A few paths are all read again. With more, a version
+   * from another process can be missing, as in `latest`.
+   */
   async written(secrets: readonly SyncedSecret[], since: number, call: Call): Promise<VersionReport> {
-    const { versions, ...summary } = await this.#versions(secrets, call, { maxAgeMs: 0 });
-    return { ...summary, versions: newestFirst(versions.filter(({ at }) => Date.parse(at) >= since)) };
+    const isFew = readersByPath(secrets).size <= maxPathsToReadAgain;
+    const { versions, ageMs, ...summary } = await this.#versions(secrets, call, isFew ? { maxAgeMs: 0 } : {});
+    return {
+      ...summary,
+      ageMs: isFew ? 0 : ageMs,
+      versions: newestFirst(versions.filter(({ at }) => Date.parse(at) >= since)),
+    };
   }
 
   /**
@@ -307,7 +317,7 @@ export class MetadataCache {
     call: Call,
     freshness?: Freshness,
   ): Promise<VersionReport> {
-    const { found, checked, unreadable, why } = await this.#paths.readAll(
+    const { found, checked, unreadable, why, ageMs } = await this.#paths.readAll(
       readersByPath(secrets),
       call,
       freshness,
@@ -316,7 +326,7 @@ export class MetadataCache {
       const names = readers.map(formatObjectName);
       return writtenVersions(value.metadata).map((each) => ({ ...each, path, names }));
     });
-    return { checked, unreadable, why, versions };
+    return { checked, unreadable, why, ageMs, versions };
   }
 
   /** Lists when Vault last set each static role's password. */

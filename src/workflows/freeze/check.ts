@@ -123,6 +123,7 @@ const reads: PortMethods = {
   ],
   workloads: [
     'workloadsUsing',
+    'secretsNamedBy',
     'unreadyWorkloads',
     'otherHolders',
     'explainUnusedSecrets',

@@ -6,6 +6,8 @@
 
 import { parseArgs } from 'node:util';
 import { buildBundle } from './build-bundle.ts';
+import { measureCommands } from './cost/commands.ts';
+import { measureTargets } from './cost/targets.ts';
 import { describeLoad, describeMachine } from './describe-machine.ts';
 import { measureAcknowledgement } from './measure-acknowledgement.ts';
 import { measureAgainst } from './measure-against.ts';
@@ -19,7 +21,6 @@ import { measureFirstUse } from './measure-first-use.ts';
 import { measureIdle } from './measure-idle.ts';
 import { measureInventory } from './measure-inventory.ts';
 import { measureLargeList } from './measure-large-list.ts';
-import { measureLeak } from './measure-leak.ts';
 import { measureManyKeys } from './measure-many-keys.ts';
 import { measureParsers } from './measure-parsers.ts';
 import { measurePods } from './measure-pods.ts';
@@ -51,6 +52,11 @@ function bundle(): string {
   return built;
 }
 
+/** `earlier` is the bundle of another release. */
+async function measureCost(earlier?: string): Promise<readonly Row[]> {
+  return [...(await measureTargets(bundle(), earlier)), ...(await measureCommands(bundle()))];
+}
+
 const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   acknowledgement: () => measureAcknowledgement(bundle()),
   rotation: () =>
@@ -75,7 +81,8 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   'sops-files': () => measureSopsFiles(bundle()),
   clusters: () => measureClusters(bundle()),
   idle: () => measureIdle(bundle()),
-  leak: () => measureLeak(bundle()),
+  cost: () => measureCost(),
+
   'many-keys': () => measureManyKeys(bundle()),
   cli: () => measureCli(bundle()),
   'read-only': () => measureReadOnly(bundle()),
@@ -111,6 +118,8 @@ async function runBenchmark(name: string): Promise<readonly Row[]> {
 async function measure(): Promise<readonly Row[]> {
   const options = { real: { type: 'boolean', default: false }, against: { type: 'string' } } as const;
   const { values, positionals } = parseArgs({ options, allowPositionals: true });
+  if (values.against !== undefined && positionals.join() === 'cost')
+    return measureCost(buildBundle(values.against));
   if (values.against !== undefined) return measureAgainst(values.against, positionals);
   const all = Object.keys(benchmarks);
   const unknown = positionals.find((name) => !all.includes(name));

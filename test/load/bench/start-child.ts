@@ -46,14 +46,14 @@ export function startChild(argv: readonly string[], options: ChildOptions = {}):
   };
 }
 
-function cpuOf(pid: number | undefined): number {
+export function cpuOf(pid: number | undefined): number {
   const nanoseconds = readdirSync(`/proc/${pid}/task`).map((thread) =>
     Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10),
   );
   return nanoseconds.reduce((sum, each) => sum + each, 0) / 1e6;
 }
 
-function memoryOf(pid: number | undefined, field: 'VmRSS' | 'VmHWM'): number | undefined {
+export function memoryOf(pid: number | undefined, field: 'VmRSS' | 'VmHWM' | 'RssAnon'): number | undefined {
   try {
     const kilobytes = new RegExp(`^${field}:\\s+(\\d+) kB$`, 'm').exec(
       readFileSync(`/proc/${pid}/status`, 'utf8'),

@@ -6,24 +6,26 @@ import { type Child, startChild, untilReady } from './start-child.ts';
 
 export interface BenchOptions extends WorldOptions {
   /** Runs before the bot starts. */
-  readonly prepare?: (world: World) => void;
+  readonly prepare?: (world: World) => unknown;
+  /** The port in `configuration.web`, if that is given. */
+  readonly port?: number;
   /** With metrics and an alerts channel, the bot reads the metadata of every path to count the open work. */
   readonly hasMetrics?: boolean;
 }
 
 export async function withBot<T>(
   bundle: string,
-  { prepare, hasMetrics, configuration, ...options }: BenchOptions,
+  { prepare, hasMetrics, port: given, configuration, ...options }: BenchOptions,
   measure: (world: World, bot: Child, startMs: number) => Promise<T>,
 ): Promise<T> {
-  const port = await freePort();
+  const port = given ?? (await freePort());
   const web = hasMetrics ? { port, metrics: { port: await freePort() } } : { port };
   const world = await startWorld({
     ...options,
     rateLimits: false,
     configuration: { web, ...configuration },
   });
-  prepare?.(world);
+  await prepare?.(world);
   const began = performance.now();
   const bot = startChild([bundle, '--config', world.config], { env: world.env });
   try {

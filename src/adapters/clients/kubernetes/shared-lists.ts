@@ -2,6 +2,7 @@
 
 import type { Call } from '../../../core/async/call.ts';
 import { untilAborted, waitAtMost } from '../../../core/async/promises.ts';
+import { reuseRead } from '../../../core/async/shared-reads.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { KubernetesApi } from './api.ts';
 import { pathOf } from './resources.ts';
@@ -15,7 +16,8 @@ const maxQueueMs = 200;
 /**
  * Wraps the API so that concurrent, identical list calls share one request. A caller never joins a request that was
  * already sent, because its response may predate the call. Callers that arrive during a request wait for it to end,
- * and then share the next one. They must not modify the shared response.
+ * and then share the next one. They must not modify the shared response. Within one plan or verdict, a list is
+ * only read once (core/async/shared-reads.ts).
  */
 export function withSharedLists(api: KubernetesApi, clock: Clock): KubernetesApi {
   const sent = new Map<string, Promise<unknown>>();
@@ -47,14 +49,16 @@ export function withSharedLists(api: KubernetesApi, clock: Clock): KubernetesApi
     ...api,
     async get(where, activity, call, query) {
       if (where.name !== undefined || call.signal.aborted) return api.get(where, activity, call, query);
-      // Send the shared request without this caller's abort signal, so that one caller's deadline doesn't fail the
-      // others. The request still has its own timeout, which is longer for a decision.
-      const shared: Call = { ...call, signal: new AbortController().signal };
       const key = JSON.stringify([pathOf(where), query, call.isDeciding]);
-      return untilAborted(
-        join(key, () => api.get(where, activity, shared, query)),
-        call.signal,
-      );
+      return reuseRead(call, [api, key], (own) => {
+        // Send the shared request without this caller's abort signal, so that one caller's deadline doesn't fail the
+        // others. The request still has its own timeout, which is longer for a decision.
+        const shared: Call = { ...own, signal: new AbortController().signal };
+        return untilAborted(
+          join(key, () => api.get(where, activity, shared, query)),
+          own.signal,
+        );
+      });
     },
   };
 }

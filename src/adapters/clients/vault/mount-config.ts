@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
+import { reuseRead } from '../../../core/async/shared-reads.ts';
 import { isKnownError } from '../../../core/errors.ts';
 import type { VaultPath } from '../../../core/names/names.ts';
 import { parseResponse, queryInfo } from './errors.ts';
@@ -16,7 +17,7 @@ type MountConfig = z.infer<typeof Config>['data'];
 
 /** The mount's `max_versions`, or undefined if it can't be read. It isn't cached, because a stale limit could lose a version. */
 export async function getMountLimit(kv: Kv, call: Call): Promise<number | undefined> {
-  return (await readConfig(kv, call))?.max_versions;
+  return (await reuseRead(call, [kv, 'config'], (own) => readConfig(kv, own)))?.max_versions;
 }
 
 /** Implements `Vault.mayRequireMetadataCas`. */

@@ -1,6 +1,7 @@
 /** Reads the metadata and key names of KV v2 secrets, never their values. */
 
 import type { Call } from '../../../core/async/call.ts';
+import { reuseRead } from '../../../core/async/shared-reads.ts';
 import type { Clock } from '../../../core/clock.ts';
 import { KeyName, type VaultMount, VaultPath } from '../../../core/names/names.ts';
 import type { KeyPath, SecretMetadata, SecretVersion, VersionLimit } from '../../../core/ports/vault.ts';
@@ -145,7 +146,9 @@ export async function getVersionKeys(
     activity: `listing the keys in ${version === 'current' ? '' : `v${version} of `}${kv.mount}/${path}`,
   });
   const url = `${apiPath(kv.mount, 'subkeys', path)}${version === 'current' ? '' : `?version=${version}`}`;
-  const response = await kv.send(info, { method: 'GET', path: url }, call);
+  const response = await reuseRead(call, [kv, url], (own) =>
+    kv.send(info, { method: 'GET', path: url }, own),
+  );
   if (response.status === 404) throw notFoundError(info, `${kv.mount}/${path}`, response);
   return keyPaths(parseResponse(info, Subkeys, response).data.subkeys);
 }

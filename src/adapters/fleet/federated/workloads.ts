@@ -30,6 +30,10 @@ export function federateWorkloads(members: Members): Workloads {
           .read(({ workloads }) => workloads.workloadsUsing(withoutCluster(namespace), secret))
           .map(member.qualify),
       ).flat(),
+    secretsNamedBy: (workload) =>
+      collect(members.candidates(workload.namespace), (member) =>
+        member.read(({ workloads }) => workloads.secretsNamedBy(unqualify(workload))),
+      ).flat(),
     unreadyWorkloads: () =>
       collect(members.all, (member) =>
         member.read(({ workloads }) => workloads.unreadyWorkloads()).map(member.qualify),

@@ -1,5 +1,6 @@
 /** Plans a delivery: decides what happens to each ExternalSecret, database user and workload. */
 
+import { withSharedReads } from '../../../core/async/shared-reads.ts';
 import { isOutsideRequest } from '../../../core/names/locate.ts';
 import { formatObjectName, type QualifiedNamespace } from '../../../core/names/names.ts';
 import type { PolicyStatus } from '../../../core/ports/admission.ts';
@@ -64,7 +65,15 @@ export async function planDelivery(
  * Returns what a delivery would do, for inspection only. Never run this plan: unlike `planDelivery`, this function
  * doesn't check that the user agreed to lose the values that a sync would regenerate.
  */
-export async function previewDelivery(
+export function previewDelivery(
+  context: PlanContext,
+  recipients: Recipients,
+  rules: DeliveryRules,
+): Promise<DeliveryState> {
+  return withSharedReads(context, (sharing) => buildPlan(sharing, recipients, rules));
+}
+
+async function buildPlan(
   context: PlanContext,
   recipients: AnyRecipients,
   rules: DeliveryRules,

@@ -2,10 +2,12 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { DeliveringOperation } from '../../../changes/delivery/deliveries.ts';
-import { planContextOf } from '../../../changes/delivery/plan/context.ts';
+import { type PlanContext, planContextOf } from '../../../changes/delivery/plan/context.ts';
 import { findBudgets } from '../../../changes/delivery/pods/budgets.ts';
 import { isUnfinished } from '../../../changes/delivery/state.ts';
 import { deciding } from '../../../core/async/decision.ts';
+import { settleAsPeers } from '../../../core/async/peers.ts';
+import { withSharedReads } from '../../../core/async/shared-reads.ts';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { type DailyHours, isWithin } from '../../../core/time.ts';
@@ -168,11 +170,17 @@ async function planWave(context: StepContext<BatchState>, size: number): Promise
   const batch = context.state;
   // A night's batch includes the items that it must refuse, so a takeover mustn't make them pass as running work.
   const { permissions } = isScheduled(batch) ? context.fleet.viewOf(context.view) : context;
-  const planning = planContextOf({ ...context, permissions, call: deciding(context.call) }, batch.settings);
+  const planContext = planContextOf(
+    { ...context, permissions, call: deciding(context.call) },
+    batch.settings,
+  );
   const rotations = [...batch.rotations];
   const candidates = [...candidatesForWave(batch, size)];
   const wave: RunningRotation[] = [];
-  const plan = async ({ item, index }: IndexedItem): Promise<RunningRotation | undefined> => {
+  const plan = async (
+    planning: PlanContext,
+    { item, index }: IndexedItem,
+  ): Promise<RunningRotation | undefined> => {
     try {
       const earlier = await findEarlierResult(planning, item, batch);
       const planner = isScheduled(batch) ? planScheduledItem : planRequestedItem;
@@ -185,7 +193,7 @@ async function planWave(context: StepContext<BatchState>, size: number): Promise
           context.answers,
         );
         const restarted = planned.state.consumers.filter(isUnfinished);
-        const budgets = await findBudgets(context, size > 1 ? restarted : []);
+        const budgets = await findBudgets(planning, size > 1 ? restarted : []);
         return { ...planned, item, index, budgets: [...budgets.values()] };
       }
       rotations[index] = withResult(item, earlier);
@@ -195,7 +203,10 @@ async function planWave(context: StepContext<BatchState>, size: number): Promise
     return undefined;
   };
   while (wave.length < size && candidates.length > 0) {
-    const plans = await Promise.all(candidates.splice(0, size - wave.length).map(plan));
+    const items = candidates.splice(0, size - wave.length);
+    const plans = await withSharedReads(planContext, (planning) =>
+      Promise.all(items.map((each) => plan(planning, each))),
+    );
     for (const each of plans) if (each !== undefined && canJoinWave(wave, each)) wave.push(each);
   }
   await context.save(withRunning(rotations, wave));
@@ -225,16 +236,18 @@ interface WaveOutcome {
 async function runWave(context: StepContext<BatchState>): Promise<WaveOutcome> {
   const locked = lockWave(context);
   await locked.catch(() => undefined);
-  const ends = await Promise.allSettled(
-    runningRotations(context.state).map(async (rotation) => {
+  const ends = await settleAsPeers(
+    context.clock,
+    runningRotations(context.state),
+    async (rotation, awaitPeers) => {
       try {
         await locked;
-        return await runRotation(context, rotation);
+        return await runRotation(context, rotation, awaitPeers);
       } catch (error) {
         if (stoppedRotations(context.state).some(({ index }) => index === rotation.index)) throw error;
         return skipOrRethrow(context, error);
       }
-    }),
+    },
   );
   const wave = runningRotations(context.state);
   const rotations = [...context.state.rotations];

@@ -3,6 +3,8 @@
 import pLimit from 'p-limit';
 import { batchChoicesOf } from '../../../changes/delivery/plan/choices.ts';
 import { type OtherHolder, unverifiableHolder } from '../../../changes/delivery/state.ts';
+import { readMetadataOnce } from '../../../changes/holders/read-path.ts';
+import { withSharedReads } from '../../../core/async/shared-reads.ts';
 import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../core/errors.ts';
 import { KeyName } from '../../../core/names/names.ts';
 import { viewField } from '../../../core/ports/fleet.ts';
@@ -89,7 +91,13 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
       scope,
       `this scope contains ${size} Vault paths, but you can only rotate ${maxPaths} at a time`,
     );
-  const plans = await planItems(selections, request);
+  // Each item is planned again when its turn comes.
+  const plans = await withSharedReads(context, ({ call }) =>
+    planItems(
+      selections.map((each) => ({ ...each, context: { ...each.context, call } })),
+      request,
+    ),
+  );
   const selected = selections.flatMap((each) => each.selected);
   const ordered = inOrder(plans, context.fleet.clusters);
   const manual = [
@@ -326,7 +334,10 @@ async function planPath(
 ): Promise<readonly ItemPlan[]> {
   const { vault, call } = context;
   try {
-    const [metadata, tree] = await Promise.all([vault.metadata(path, call), existingKeys(vault, path, call)]);
+    const [metadata, tree] = await Promise.all([
+      readMetadataOnce(vault, path, call),
+      existingKeys(vault, path, call),
+    ]);
     const { names, unsupported } = findLeaves(tree);
     const selected = names.filter((name) => only?.includes(name) ?? true);
     const existing = secretKeysAmong(metadata, selected);

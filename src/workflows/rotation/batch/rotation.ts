@@ -7,6 +7,7 @@ import { addHolders } from '../../../changes/leaks/check.ts';
 import { findHoldersOfLeakedRole } from '../../../changes/leaks/holders.ts';
 import { isVisible } from '../../../changes/verdict/inventory.ts';
 import { unusedSecretLines } from '../../../changes/verdict/inventory-cards.ts';
+import type { Call } from '../../../core/async/call.ts';
 import { attempt } from '../../../core/async/interruption.ts';
 import { childContext, runChild } from '../../../engine/child.ts';
 import type { Context, StepContext } from '../../../engine/operation.ts';
@@ -29,9 +30,10 @@ import { type BatchState, type ItemRotation, isRoleItem } from './state.ts';
 export async function runRotation(
   batch: StepContext<BatchState>,
   rotation: RunningRotation,
+  awaitPeers: Call['awaitPeers'],
 ): Promise<(BatchResult & Pick<ItemRotation, 'todo'>) | 'repeat'> {
   const { isLeak, settings } = batch.state;
-  const context = rotationContext(batch, rotation);
+  const context = rotationContext(batch, rotation, { ...batch.call, awaitPeers });
   const unmarked = isLeak ? await markLeakedVersions(context, rotation, batch.state) : undefined;
   await runChild(rotation.kind.operation, context);
   const planning = planContextOf(context, settings);
@@ -71,10 +73,12 @@ function unusedSecretReason(context: StepContext<SingleDeliveryState>): BatchRea
 export function rotationContext(
   batch: StepContext<BatchState>,
   { kind, index }: RunningRotation,
+  call: Call = batch.call,
 ): StepContext<SingleDeliveryState> {
   return childContext(batch, {
     operation: kind.operation,
     index,
+    call,
     read: (whole) => readRunningState(whole, index),
     replace: (whole, state) => replaceRunningState(whole, index, state),
   });

@@ -53,11 +53,15 @@ function firstWaiting(rotations: readonly ItemRotation[]): number {
   return rotations.findIndex(({ state }) => state === 'waiting');
 }
 
-/** Returns the state of one running rotation. It doesn't read the items, which is slow in a large batch. */
+const states = new WeakMap<StoredRotation, object>();
+
+/** Returns the state of one running rotation, as the same object until it changes. */
 export function readRunningState({ current }: Current, index: number): unknown {
   const stored = Array.isArray(current) ? current.find((each) => each.index === index)?.rotation : current;
-  const { kind: _kind, ...state } = stored ?? {};
-  return state;
+  if (stored === undefined) return {};
+  const { kind: _kind, ...state } = stored;
+  if (!states.has(stored)) states.set(stored, state);
+  return states.get(stored);
 }
 
 export function replaceRunningState(

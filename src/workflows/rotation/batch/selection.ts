@@ -3,7 +3,13 @@
 import { say, suggest } from '../../../core/cards/message.ts';
 import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
 import { formatPlainName, locate, noFocus } from '../../../core/names/locate.ts';
-import { type Actor, type ClusterName, formatObjectName, VaultPath } from '../../../core/names/names.ts';
+import {
+  type Actor,
+  type ClusterName,
+  formatObjectName,
+  lowerCase,
+  VaultPath,
+} from '../../../core/names/names.ts';
 import type { SyncedSecret, UnsupportedRead } from '../../../core/ports/secret-sync.ts';
 import { credentialsPath, type StaticRole } from '../../../core/ports/vault.ts';
 import type { UnsupportedPath } from '../../../core/reasons/unsupported-names.ts';
@@ -13,7 +19,7 @@ import type { RequestContext } from '../../../engine/operation.ts';
 import { appliesInCluster, type FreezeScope, scopeParts } from '../../../engine/permissions/freeze-scope.ts';
 import { readingsOf } from '../../../engine/permissions/name-readings.ts';
 import { compilePattern } from '../../../engine/permissions/patterns.ts';
-import { scopeSpellings, spellNames } from '../../../engine/permissions/secret-names.ts';
+import { mayBeCalled, scopeSpellings, spellNames } from '../../../engine/permissions/secret-names.ts';
 import { unsupportedPathsOf } from '../../../engine/permissions/unsupported-paths.ts';
 import {
   nameableOf,
@@ -177,11 +183,13 @@ function selectAmong(
     return all.filter((each) => visibleToUser.has(each)).map(selectWholeSecret);
   }
   const pattern = patternOf(scope);
+  const word = scope.includes('*') ? '' : lowerCase(scopeParts(scope).pattern);
   const isSelected = (path: string): boolean => pattern.test(path) || pattern.test(`${vault.mount}/${path}`);
   return all.flatMap((secret): readonly SelectedSecret[] => {
     if (!isInScopeCluster(scope, locate(noFocus, secret).cluster)) return [];
     const nameable = nameableOf({ workloads, mount: vault.mount }, secret);
-    const names = spellNames(nameable, scopeSpellings).filter(({ text }) => pattern.test(text));
+    const spellings = mayBeCalled(nameable, word) ? scopeSpellings : [];
+    const names = spellNames(nameable, spellings).filter(({ text }) => pattern.test(text));
     const everything = selectWholeSecret(secret);
     if (names.some(({ path }) => path === undefined)) return [everything];
     const paths = [...new Set(names.flatMap(({ path }) => path ?? []))];

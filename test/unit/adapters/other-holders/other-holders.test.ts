@@ -146,9 +146,9 @@ describe('pods', () => {
     'count while they terminate, but only before a revocation: %s',
     (includesEndingPods) => {
       const secret = { ...name('media/jellyfin'), keys: ['api-key'], includesEndingPods };
-      const { inspect } = podSource({}, secret.namespace, { secrets: [secret] });
+      const { inspect, summarise } = podSource({}, secret.namespace, { secrets: [secret] });
       const ending = pod('media/bare', uses, { deletionTimestamp: '2026-01-01T00:00:00Z' });
-      expect(inspect(ending) !== undefined).toBe(includesEndingPods);
+      expect(inspect(summarise(ending)) !== undefined).toBe(includesEndingPods);
     },
   );
 

@@ -29,7 +29,14 @@ function stateAt(current: number) {
 test('a takeover checks the permission for the stage in progress', () => {
   const checked: unknown[] = [];
   const permissions = { require: (_actor, _permission, scope) => checked.push(scope) };
-  staged.check({ state: stateAt(1), permissions, portsFor: () => ({}), gateFor: () => undefined } as never);
+  const state = stateAt(1);
+  staged.check({
+    state,
+    peek: () => state,
+    permissions,
+    portsFor: () => ({}),
+    gateFor: () => undefined,
+  } as never);
   expect(checked).toEqual([{ namespace: 'production:media', path: 'media/jellyfin', holders: [] }]);
 });
 

@@ -125,9 +125,9 @@ function folderOf(namespace: string, app: App): Folder {
   return { namespace, name: app.name, ...contentsOf({ namespace, apps: [app] }, 'before') };
 }
 
-/** The bot lays out a new app like those that are there. */
-const examples = ['komga', 'mealie', 'radarr'].map((name) =>
-  folderOf('media', { ...simplest, name, workload: 'no replicas' }),
+/** The bot lays out a new app like those that are there, unless they all belong to one namespace. */
+const examples = Object.entries({ komga: 'media', mealie: 'home', radarr: 'media' }).map(
+  ([name, namespace]) => folderOf(namespace, { ...simplest, name, workload: 'no replicas' }),
 );
 
 function foldersOf({ namespace, apps: [app], start }: History): readonly Folder[] {
@@ -139,6 +139,6 @@ function foldersOf({ namespace, apps: [app], start }: History): readonly Folder[
 export function repositoryOf(histories: readonly History[]): Repository {
   const [{ deployer }] = histories;
   const folders = [...examples, ...histories.flatMap(foldersOf)];
-  const namespaces = ['media', ...histories.map(({ namespace }) => namespace)];
+  const namespaces = [...new Set([...examples, ...histories].map(({ namespace }) => namespace))];
   return { deployer, vault: combine(folders).vault, ...layouts[deployer](namespaces, folders) };
 }

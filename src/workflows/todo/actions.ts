@@ -214,7 +214,7 @@ const longerNames: readonly ((item: WorkItem) => string)[] = [
 /** `status` can't show what belongs to no secret. A failing ExternalSecret has its own item, and must be repaired before a sync. */
 function hasButton(item: WorkItem): boolean {
   const { next, readers, target } = item;
-  if (nextStepOf(item) === nextSteps.sync)
+  if ([nextSteps.sync, nextSteps.delete].includes(nextStepOf(item)))
     return !readers.some((each) => formatObjectName(each) === target && isFailingSecret(each));
   return next !== 'inspect' || readers.length > 0;
 }

@@ -61,6 +61,18 @@ describe('mark-revoked', () => {
 });
 
 describe('a sync', () => {
+  test.each([
+    ['True', true],
+    ['False', false],
+  ])('is only offered for the deletion if the secret can sync: Ready=%s', async (status, isOffered) => {
+    const { harness, logins } = await afterLeak();
+    logins.valid.delete(canary);
+    await harness.ask(`secret mark-revoked ${path} api-key`);
+    harness.cluster.add(externalSecret(path, [`${path}#api-key`], { ready: { status } }));
+    const { actions = [] } = await harness.ask('secret todo --kind leaked-versions');
+    expect(actions.some(({ command }) => command.line.includes('--delete-leaked'))).toBe(isOffered);
+  });
+
   test('deletes the leaked versions only once the server refuses the value, and its plan says so', async () => {
     const { harness, logins, todo, isReadable } = await afterLeak();
     await harness.ask(`secret sync ${path}`);

@@ -6,7 +6,13 @@ import { readMetadataIfAny } from '../../../changes/holders/read-path.ts';
 import { assertCanAdd } from '../../../changes/operations/version/plan.ts';
 import { say, storedCommand, suggest, type Wording } from '../../../core/cards/message.ts';
 import type { ShellCommand } from '../../../core/cards/shell-command.ts';
-import { type ChatelaineError, errorBeforeChange } from '../../../core/errors.ts';
+import {
+  adviceOf,
+  amendError,
+  type ChatelaineError,
+  errorBeforeChange,
+  isKnownError,
+} from '../../../core/errors.ts';
 import { formatFullName } from '../../../core/names/locate.ts';
 import {
   formatObjectName,
@@ -77,7 +83,7 @@ export async function planAddition(
   if (userProvided.length > 0) permissions.require(actor, 'set', { namespace: target.namespace, path });
   const where = `${vault.mount}/${path}`;
   const [existing, base] = await Promise.all([
-    existingKeyNames(vault, path, call),
+    keysToAddTo(context, path),
     readBase(context, gitops, target),
     assertCanAdd(context, secret, path),
   ]);
@@ -115,6 +121,19 @@ export async function planAddition(
     database: login && formatObjectName(login.database),
   };
   return { ...stateForChange(context, facts, base.commit, progress), sources: [...written] };
+}
+
+/** Throws if the newest version is deleted, because no key could be added to it after the merge. */
+async function keysToAddTo({ vault, call }: ProposalContext, path: VaultPath): Promise<readonly KeyName[]> {
+  try {
+    return await vault.keys(path, call);
+  } catch (error) {
+    if (isKnownError(error, 'vault-missing')) return [];
+    if (!isKnownError(error, 'vault-deleted')) throw error;
+    throw amendError(error, {
+      next: say`${adviceOf(error)}\nWait until the path has its values, and then run this command again.`,
+    });
+  }
 }
 
 /** Returns the keys whose values are read again. Throws if a key is in use, or if its value must not be used again. */

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { pathsLastReadBy, rememberReader } from '../../../../../src/features/unread-paths/exports.ts';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
+import { fault } from '../../../../support/fake-vault.ts';
 import { openGitHarness } from '../../../../support/git-harness.ts';
 import { shownText } from '../../../../support/harness.ts';
 import { recordsIn } from '../../../../support/records.ts';
@@ -118,4 +119,13 @@ test('there is no question about a key that only a write in Vault can add', asyn
   harness.vault.put('media/plex', { claim: 'x' });
   harness.cluster.add(externalSecret('media/plex', ['media/plex']));
   expect((await harness.ask('secret new media/plex DB_PORT')).title).not.toContain('random value');
+});
+
+test.each(['api-key', 'cookie', 'DB_PORT'])('%s isn’t added to a path that is deleted', async (key) => {
+  const harness = openGitHarness();
+  harness.vault.fails.set('keys', fault('vault-deleted'));
+  expect(shownText(await harness.ask(`secret new media/jellyfin ${key}`))).toContain(
+    'Wait until the path has its values',
+  );
+  expect(harness.gitHost.did).toEqual([]);
 });

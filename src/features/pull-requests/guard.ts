@@ -1,29 +1,55 @@
-/** The guard against a first value whose pull request isn’t approved. */
+/** The guard against a first value whose pull request isn’t approved, or generates that value itself. */
 
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
+import { say, suggest } from '../../core/cards/message.ts';
 import { adviceOf, type ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
 import { locate } from '../../core/names/locate.ts';
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { GitHost, Proposal } from '../../core/ports/git-host.ts';
-import { listInProse } from '../../core/text.ts';
+import { listInProse, plural } from '../../core/text.ts';
 import type { View } from '../../engine/operation.ts';
 import { rejectedError } from '../../engine/records/rejected.ts';
 import { existingKeyNames } from '../../keys/selection/existing.ts';
 import { dottedNames, readKeysOfVersions } from '../../keys/selection/versions.ts';
-import type { Guard } from '../../workflows/gate/guard.ts';
+import { generatedSources, keyNamesOf, userProvidedNames } from '../../keys/values/sources.ts';
+import type { Creation, Guard, GuardContext } from '../../workflows/gate/guard.ts';
 import { approvalComment } from '../../workflows/proposals/approval-wording.ts';
 import type { ProposalProgress, ProposalRecord } from '../../workflows/proposals/proposal.ts';
 import type { ProposalServices } from '../../workflows/proposals/services.ts';
-import { mayBeInMount } from '../../workflows/proposals/views.ts';
+import { isInMount, mayBeInMount } from '../../workflows/proposals/views.ts';
 import { mayConcernPath } from './rejected-proposals.ts';
 import { isRevisable, revisedCommit, revisedProgress } from './revisions/revision.ts';
 
-/** Refuses a key whose pull request is waiting for its approval. */
+/** Refuses a key whose pull request is waiting for its approval, or for the values of its other keys. */
 export const approval: Guard = async ({ creations }, context) => {
-  for (const { path, keys } of creations) await createFirstValueCheck(context)(path, keys, context.call);
+  for (const creation of creations) {
+    await createFirstValueCheck(context)(creation.path, creation.keys, context.call);
+    await assertNotGeneratedLater(context, creation);
+  }
   return [];
 };
+
+/** A pull request overwrites nothing, so it would stop at such a value, and write none of its own. */
+async function assertNotGeneratedLater(
+  { gitops, call }: GuardContext,
+  { path, keys, existing }: Creation,
+): Promise<void> {
+  if (gitops === undefined) return;
+  for (const { record } of await gitops.proposals.list(call)) {
+    const { merged, sources, progress } = record;
+    if (merged === undefined || record.path !== path || !isInMount(gitops, record)) continue;
+    const generated = keyNamesOf(generatedSources(sources)).filter((key) => keys.includes(key));
+    const awaited = userProvidedNames(sources).filter((key) => !existing.includes(key));
+    if (generated.length === 0 || awaited.length === 0) continue;
+    throw errorBeforeChange({
+      code: 'bad-argument',
+      activity: 'checking the pull requests',
+      problem: `pull request #${progress.proposal?.number ?? 0} generates ${listInProse(generated)} once ${listInProse(awaited)} ${plural(awaited.length, 'has', 'have')} been entered`,
+      next: say`Enter ${listInProse(awaited)} with ${suggest('secret set', { target: progress.target, properties: awaited })}`,
+    });
+  }
+}
 
 /** Without these, an error from the Git host blocks every first value. */
 type PathPorts = Partial<Pick<View, 'vault' | 'secretSync' | 'view'>>;

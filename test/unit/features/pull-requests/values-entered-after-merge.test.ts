@@ -70,6 +70,19 @@ describe('a user-supplied value for an existing secret', () => {
     expect(questions(harness)[0]?.title).toBe('Enter the value for “smtp” in media/jellyfin');
   });
 
+  test.each(['rotate media/jellyfin JWT_SECRET', 'set media/jellyfin JWT_SECRET DB_PORT'])(
+    'comes before the keys that its pull request generates: %s',
+    async (line) => {
+      const harness = openGitHarness({ page: true });
+      await merged(harness, 'secret new media/jellyfin JWT_SECRET DB_PORT');
+      applied(harness, 'JWT_SECRET', 'DB_PORT');
+      const text = shownText(await harness.ask(`secret ${line}`));
+      expect(text).toContain('#1 generates JWT_SECRET once DB_PORT has been entered');
+      expect(text).toContain('/secret set media/jellyfin DB_PORT');
+      expect(harness.vault.writeCount(path)).toBe(0);
+    },
+  );
+
   test('holds the pull request while `set` asks about its version', async () => {
     const harness = openGitHarness();
     await merged(harness);

@@ -12,7 +12,7 @@ import { stopSignal } from '../src/interfaces/terminal/stop-signal.ts';
 import { playgroundSpec } from '../src/interfaces/terminal/terminal-commands.ts';
 import { loadConfiguration } from '../src/setup/config/load.ts';
 import { version } from '../src/version.ts';
-import { aloneOnHost } from './configuration.ts';
+import { aloneOnHost, signingKeys } from './configuration.ts';
 import type { Received } from './http-stand-in.ts';
 import { type PlaygroundOptions, readOptions } from './options.ts';
 import { startPage } from './page/server.ts';
@@ -126,7 +126,9 @@ async function servePage(scene: Scene, port: number): Promise<void> {
   const cli =
     scene.kubeconfig === undefined
       ? ''
-      : `Optional: to try the CLI on its simulated cluster, set KUBECONFIG=${scene.kubeconfig}\n`;
+      : `Optional: to use the CLI or a script with its bot, run this in another shell:
+  export CHATELAINE_CONFIG=${scene.config} TERMINAL_KEYS=${signingKeys.TERMINAL_KEYS}
+To only look at its simulated cluster, without the bot, set KUBECONFIG=${scene.kubeconfig}\n`;
   process.stdout.write(`The playground is at ${page.url}\n${cli}Press Ctrl-C to stop it.\n`);
   await stopSignal();
   await page.close();

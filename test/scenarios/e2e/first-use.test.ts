@@ -28,6 +28,21 @@ it('classifies the playground’s keys with the kubeconfig from its greeting', a
   expect(stdout).toMatch(/\b[1-9]\d+ keys/);
 });
 
+it('runs the manual’s script with the variables from its greeting', async () => {
+  const [, exports] = /^ *(export .+)/m.exec(playground.greeting);
+  const [, script] = /```bash\n([^`]+)```/.exec(readFileSync('docs/gate.md', 'utf8'));
+  const cli = `chatelaine() { '${process.execPath}' src/main.ts "$@"; }`;
+  const run = (text: string) =>
+    promisify(execFile)('bash', ['-c', [exports, cli, text].join('\n')], {
+      env: { PATH: process.env['PATH'] },
+    });
+  await expect(run(script.replace('restarts-anyway', 'no-way-back'))).rejects.toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('--no-restart --plan'),
+  });
+  expect((await run(script)).stdout).toContain('Rotated PROWLARR_API_KEY');
+}, 240_000);
+
 it('answers the README’s first command in green if nothing crashes', async (context) => {
   if (browser === undefined) return context.skip(noChromium);
   const [line = ''] = /\/secret rotate [^`]+/.exec(readFileSync('README.md', 'utf8')) ?? [];

@@ -1,7 +1,15 @@
 /** Applies and prunes single objects as kustomize-controller does. */
 
-import { isObject, type JsonObject, type KubeObject, type Manifest, sameJson } from '../api/kube-object.ts';
+import {
+  isObject,
+  type JsonObject,
+  type KubeObject,
+  type Manifest,
+  objectsAt,
+  sameJson,
+} from '../api/kube-object.ts';
 import type { ObjectApi } from '../api/object-api.ts';
+import { mergeKeys } from '../api/patches.ts';
 import { type ResourceType, resourceTypes } from '../api/resource-types.ts';
 import { fluxCaller } from './reconcile.ts';
 
@@ -50,7 +58,7 @@ export function applyManifest(api: ObjectApi, manifest: Manifest, before: Manife
     api.create(type, namespace, applied, options);
     return;
   }
-  api.patch(type, { namespace, name }, (current) => merge(current, applied, before), options);
+  api.patch(type, { namespace, name }, (current) => merge(type, current, applied, before), options);
 }
 
 /** Returns the managedFields entry that server-side apply would record for the spec. */
@@ -65,21 +73,47 @@ function ownershipOf({ apiVersion, spec }: Manifest): JsonObject {
   };
 }
 
-function merge(current: KubeObject, next: Manifest, before: Manifest | undefined): Manifest {
+function merge(
+  { custom }: ResourceType,
+  current: KubeObject,
+  next: Manifest,
+  before: Manifest | undefined,
+): Manifest {
   return mergeFields(
     current as unknown as JsonObject,
     next as unknown as JsonObject,
     before,
+    custom ? {} : mergeKeys,
   ) as unknown as Manifest;
 }
 
-function mergeFields(current: JsonObject, next: JsonObject, before: unknown): JsonObject {
+type MergeKeys = typeof mergeKeys;
+
+function mergeFields(current: JsonObject, next: JsonObject, before: unknown, keys: MergeKeys): JsonObject {
   const old = isObject(before) ? before : {};
   const kept = Object.entries(current).filter(([key]) => key in next || !(key in old));
   const set = Object.entries(next).map(([key, value]) => {
     const now = current[key];
-    const merged = isObject(value) && isObject(now) ? mergeFields(now, value, old[key]) : value;
+    let merged = isObject(value) && isObject(now) ? mergeFields(now, value, old[key], keys) : value;
+    const by = keys[key];
+    if (by !== undefined && Array.isArray(value))
+      merged = mergeItems(objectsAt(now), objectsAt(value), objectsAt(old[key]), by);
     return [key, sameJson(merged, now) ? (now ?? merged) : merged] as const;
   });
   return Object.fromEntries([...kept, ...set]);
+}
+
+/** A list such as `env` keeps the items of other managers, so Flux doesn't revert Reloader's variable. */
+function mergeItems(
+  current: readonly JsonObject[],
+  next: readonly JsonObject[],
+  before: readonly JsonObject[],
+  by: string,
+): readonly JsonObject[] {
+  const find = (list: readonly JsonObject[], item: JsonObject): JsonObject | undefined =>
+    list.find((each) => each[by] === item[by]);
+  return [
+    ...next.map((item) => mergeFields(find(current, item) ?? {}, item, find(before, item), mergeKeys)),
+    ...current.filter((item) => find([...next, ...before], item) === undefined),
+  ];
 }

@@ -129,3 +129,12 @@ test.each(['api-key', 'cookie', 'DB_PORT'])('%s isn’t added to a path that is 
   );
   expect(harness.gitHost.did).toEqual([]);
 });
+
+test('a deleted path is refused before the question where a value comes from', async () => {
+  const harness = openGitHarness();
+  harness.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin']));
+  harness.vault.fails.set('keys', fault('vault-deleted'));
+  expect(shownText(await harness.ask('secret new media/jellyfin DB_PORT'))).toContain(
+    'Wait until the path has its values',
+  );
+});

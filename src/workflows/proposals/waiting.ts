@@ -99,7 +99,7 @@ export function describeMergeObstacle({
   return progress.unfit && 'reads a value that has leaked, was revoked or has expired';
 }
 
-function withheldKeys({ merged, sources, revised }: ProposalRecord): readonly string[] {
+export function withheldKeys({ merged, sources, revised }: ProposalRecord): readonly string[] {
   if (merged !== undefined) return keyNamesOf(generatedSources(sources));
   return [...keyNamesOf(sources), ...(revised?.shown?.properties ?? [])];
 }

@@ -213,7 +213,8 @@ const longerNames: readonly ((item: WorkItem) => string)[] = [
 
 /** `status` can't show what belongs to no secret. A failing ExternalSecret has its own item, and must be repaired before a sync. */
 function hasButton(item: WorkItem): boolean {
-  const { next, readers, target } = item;
+  const { next, readers, target, isWithheld } = item;
+  if (isWithheld) return false;
   if ([nextSteps.sync, nextSteps.delete].includes(nextStepOf(item)))
     return !readers.some((each) => formatObjectName(each) === target && isFailingSecret(each));
   return next !== 'inspect' || readers.length > 0;

@@ -16,6 +16,7 @@ import { markChecksInProgress } from './checks-in-progress.ts';
 import { type Health, type HealthSource, isVaultDown, readHealth } from './health.ts';
 import type { WorkKind } from './kinds.ts';
 import { readWork, type WorkList, type WorkSource } from './read.ts';
+import { markWithheld } from './withheld.ts';
 
 export interface FailingApp extends Consumer {
   readonly reason: FailureReason;
@@ -71,7 +72,7 @@ export async function readOverview(
     ({ reader, workload }) => !explained.has(reader) && !explained.has(workload),
   );
   const [open, outdated] = await Promise.all([
-    markChecksInProgress(context, work.open),
+    markWithheld(context, work.open).then((items) => markChecksInProgress(context, items)),
     findOutdated(context, candidates, work.catalog),
   ]);
   const atRisk = mayLoseKey(work);

@@ -23,6 +23,7 @@ import { isHashOf } from '../../../keys/selection/hash-names.ts';
 import { findLeaves, hasKey } from '../../../keys/selection/nested.ts';
 import { takesWhole } from '../../../keys/selection/removed.ts';
 import { keysNamedByReaders, keysUsedByTemplates } from '../../../keys/selection/select.ts';
+import { readWithheld, type WithheldContext } from '../../todo/withheld.ts';
 import { type PlannedPath, type SelectedSecret, unsupportedPathsAmong } from './selection.ts';
 import type { ManualCause, PlannedManualStep } from './state.ts';
 
@@ -82,12 +83,13 @@ export function stepsForUnsupportedPaths(
  * Returns manual steps for leaked values that can't be rotated, because the path's newest version no longer has their
  * keys.
  */
-export function stepsForDroppedKeys(
-  { secretSync, vault }: Pick<RequestContext, 'secretSync' | 'vault'>,
+export async function stepsForDroppedKeys(
+  context: Pick<RequestContext, 'secretSync' | 'vault'> & WithheldContext,
   { path, target, tree }: PlannedPath & { readonly tree: KeyTree },
   metadata: SecretMetadata,
   only: readonly KeyName[] | undefined,
-): readonly PlannedManualStep[] {
+): Promise<readonly PlannedManualStep[]> {
+  const { secretSync, vault } = context;
   const existing = findLeaves(tree).names;
   const where = `${vault.mount}/${path}`;
   if (metadata.currentVersion > 0 && !isReadable(metadata)) {
@@ -95,6 +97,8 @@ export function stepsForDroppedKeys(
     return [{ cause: 'deleted', what: target, next }];
   }
   const readers = secretSync.readersOf(path);
+  const isLacking = keysNamedByReaders(readers, path, existing).some((key) => !hasKey(tree, key));
+  const isWithheld = isLacking ? await readWithheld(context) : undefined;
   const inUse = readers.flatMap((reader) => {
     const name = formatObjectName(reader);
     const extracted = takesWhole(reader, path) ? (only ?? []) : [];
@@ -102,10 +106,13 @@ export function stepsForDroppedKeys(
     // An ExternalSecret that has never synced is waiting for the first values of these, so it has no leaked ones.
     const awaited = reader.refreshTime === undefined ? named : [];
     // `set` only creates a key that the ExternalSecret asks for.
-    const advice = (key: KeyName): string =>
-      [...named, ...keysUsedByTemplates([reader], path)].includes(key)
+    const advice = (key: KeyName): string => {
+      if (isWithheld?.(path, key))
+        return `It gets a new one from a pull request. To see what that is waiting for, run ${commandExample('secret status', { target: name })}.`;
+      return [...named, ...keysUsedByTemplates([reader], path)].includes(key)
         ? `Enter a new one: ${commandExample('secret set', { target: name, properties: [key] })}.`
         : `If the app needs the key, put it back and replace it. For details, run ${commandExample('secret status', { target: name })}.`;
+    };
     return [...new Set([...named, ...extracted])]
       .filter((key) => !hasKey(tree, key) && !awaited.includes(key) && (only?.includes(key) ?? true))
       .map(

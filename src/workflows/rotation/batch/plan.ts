@@ -381,7 +381,7 @@ async function planPath(
     }
     if (isLeak)
       left.push(
-        ...stepsForDroppedKeys(context, secret, metadata, only),
+        ...(await stepsForDroppedKeys(context, secret, metadata, only)),
         ...stepsForMarkedHashes({ path, target }, selected, existing),
       );
     const groups = splitByIssuer(context, path, keys);

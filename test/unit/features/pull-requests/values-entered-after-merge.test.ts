@@ -83,6 +83,23 @@ describe('a user-supplied value for an existing secret', () => {
     },
   );
 
+  test('is the only value to enter after a leak of a key that its pull request generates', async () => {
+    const harness = openGitHarness({ page: true });
+    await merged(harness, 'secret new media/jellyfin JWT_SECRET DB_PORT');
+    const reads = ['api-key', 'JWT_SECRET', 'DB_PORT'].map((each) => `media/jellyfin#${each}`);
+    harness.cluster.add(externalSecret('media/jellyfin', reads, { ready: { status: 'False' } }));
+    const result = await harness.ask('secret leaked media/jellyfin JWT_SECRET --confirm');
+    expect(shownText(result)).toContain('It gets a new one from a pull request');
+    await harness.ask('secret mark-revoked media/jellyfin JWT_SECRET');
+    for (const view of ['todo', 'status media/jellyfin']) {
+      const card = await harness.ask(`secret ${view}`);
+      expect(shownText(card)).toContain('Replace JWT_SECRET');
+      expect((card.actions ?? []).map(({ command }) => command.line).join('\n')).not.toMatch(
+        /secret (set|rotate) .*JWT_SECRET/,
+      );
+    }
+  });
+
   test('holds the pull request while `set` asks about its version', async () => {
     const harness = openGitHarness();
     await merged(harness);

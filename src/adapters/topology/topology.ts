@@ -14,7 +14,7 @@ import { configMapsOf, readConfigMap, readPodOwner, toApp } from './apps.ts';
 import { readHttpRoute, readIngress, readService } from './network.ts';
 import { readDatabaseObject, readObjectStore } from './operators.ts';
 import { openSecrets, readSecretSpec } from './secrets.ts';
-import { indexStores, readPushSecret, type VaultAccess } from './stores.ts';
+import { indexStores, listSearches, readPushSecret, type VaultAccess } from './stores.ts';
 
 const workloadKinds = ['Deployment', 'StatefulSet', 'DaemonSet', 'Rollout', 'CronJob'] as const;
 
@@ -62,6 +62,10 @@ export async function readTopology(send: Send, vault: VaultAccess, call: Call): 
   if (unsupported.size > 0) unseen.push(describeSkippedPaths([...unsupported].toSorted()));
   return {
     secrets: secrets.contents(),
+    searches: listSearches(
+      vault.stores,
+      specs.map(({ summary }) => summary),
+    ),
     apps: [...apps, ...databases.flat().flatMap((each) => each.apps), ...objectStores],
     services,
     routes: [...ingresses, ...httpRoutes].flat(),

@@ -5,6 +5,7 @@ import type { KeyName, VaultPath } from '../names/names.ts';
 
 export interface Topology {
   readonly secrets: readonly SecretContent[];
+  readonly searches: readonly Search[];
   readonly apps: readonly App[];
   readonly services: readonly AppService[];
   readonly routes: readonly PublicRoute[];
@@ -48,6 +49,12 @@ export interface Setting {
 /** A path, or a key that may be an object. Its reader gets all the keys in it, without naming them. */
 export interface WholeRead extends Pick<StoredKey, 'mount' | 'path'> {
   readonly under: string | undefined;
+}
+
+/** A `dataFrom.find`. Its namespace gets every key of the paths that it matches, without naming them. */
+export interface Search extends Pick<StoredKey, 'mount'> {
+  readonly namespace: string;
+  mayMatch(path: VaultPath): boolean;
 }
 
 export interface SecretContent {

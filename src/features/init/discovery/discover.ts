@@ -86,6 +86,9 @@ export function findKeys(topology: Topology, terraformFiles: ReadonlyMap<string,
         ...paths
           .flatMap((path) => wholeReads.get(`${key.mount}/${path}`) ?? [])
           .filter(({ under }) => !under || `${key.key}.`.startsWith(`${under}.`)),
+        ...topology.searches.filter(
+          (each) => each.mount === key.mount && paths.some((path) => each.mayMatch(path)),
+        ),
       ].map(({ namespace }) => namespace);
       const facts = {
         key,

@@ -218,6 +218,17 @@ describe('a key that two namespaces share', () => {
   });
 
   test.each([
+    [{ name: { regexp: '.*' } }, {}, ['shared-key']],
+    [{ path: 'shop', tags: { team: 'shop' } }, {}, ['shared-key']],
+    [{ path: 'mail', name: { regexp: '.*' } }, {}, []],
+    [{ name: { regexp: '^mail' } }, {}, []],
+    [{ name: { regexp: '.*' } }, { secretStoreRef: { kind: 'ClusterSecretStore', name: 'aws' } }, []],
+  ])('if the owner finds %j in %j, needs %j', async (find, store, confirm) => {
+    const owner = secret('shop/shop', [], { dataFrom: [{ find }], ...store });
+    expect((await findingIn([...server, owner])).check?.confirm).toEqual(confirm);
+  });
+
+  test.each([
     ['cache', ['shared-key']],
     ['cache.password', ['shared-key']],
     ['@this', ['shared-key']],

@@ -32,6 +32,8 @@ const needsThird: readonly ((work: Fields) => boolean)[] = [
   ({ progress }) => fieldsOf(progress)['unfit'] !== undefined,
   // It would continue a delivery whose earlier steps were skipped.
   ({ awaitedKeys }) => awaitedKeys !== undefined,
+  // It would approve a file that a leaked age key opens, and report a success without restarting a pod.
+  ({ encrypted }) => encrypted !== undefined,
 ];
 
 export const workFormats = {

@@ -80,6 +80,9 @@ describe.skipIf(missing !== false)('a real Gitea', () => {
     const found = await forge.listFolder(RepoPath.parse('many'), head, call);
     expect(found?.map(({ name }) => name)).toEqual(many.toSorted());
     expect(await forge.listFolder('', head, call)).toEqual([{ name: 'many', kind: 'folder' }]);
+    expect((await forge.listFiles(head, call))?.map(({ path }) => path).toSorted()).toEqual(
+      many.map((name) => `many/${name}`).toSorted(),
+    );
     await close();
     const trees = `${gitea.address}/api/v1/${at}/git/trees/${head}?recursive=1`;
     expect(rounds.slice(1).map((round) => round.map(({ url }) => url))).toEqual([

@@ -354,6 +354,7 @@ export class FakeGitHost implements GitHost {
       mergeable: this.#conflicting.has(number) ? 'no' : 'yes',
       mergeBase: this.#mergeBase(pull, headOf(this.#state, 'main') ?? '') as CommitId,
       mergeCommit: merged?.commit as CommitId | undefined,
+      beforeMerge: merged?.onto as CommitId | undefined,
       mergedBy: merged?.by,
       createdAt: new Date(createdAt).toISOString(),
       updatedAt: new Date(updatedAt).toISOString(),

@@ -217,6 +217,8 @@ export interface Proposal {
   readonly mergeBase?: CommitId | undefined;
   /** For a merged pull request: the commit on the base that contains the change, whatever the merge method. */
   readonly mergeCommit?: CommitId;
+  /** For a merged pull request: a commit on the base from before the merge, and at least as new as the branch's start. */
+  readonly beforeMerge?: CommitId | undefined;
   readonly mergedBy?: string;
   /** ISO 8601. */
   readonly createdAt: string;

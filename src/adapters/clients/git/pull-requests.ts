@@ -278,7 +278,13 @@ export function toProposal(dialect: Dialect, pull: Pull): Proposal | undefined {
     createdAt: pull.created_at,
     updatedAt: pull.updated_at,
     ...closingFields(pull),
+    ...(pull.merged_at != null && { beforeMerge: beforeMerge(dialect, pull) }),
   };
+}
+
+/** On Gitea, `base.sha` keeps following the base branch after the merge. */
+function beforeMerge({ host }: Dialect, pull: Pull): CommitId | undefined {
+  return host === 'gitea' ? pull.merge_base : (pull.base.sha ?? undefined);
 }
 
 /** Gitea reports a pull request with a draft title as not mergeable, even if it has no conflicts. */

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { GitAdapter } from '../../../../src/adapters/clients/git/connect.ts';
 import type { WebhookDoctorOptions } from '../../../../src/adapters/clients/git/webhook-doctor.ts';
@@ -177,12 +178,27 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       expect(await list('nested', nowhere)).toBeUndefined();
       expect(await forge.readFile(RepoPath.parse('nested/none.yaml'), commit, call)).toBeUndefined();
       expect(await forge.readFile(RepoPath.parse('nested/Z/three.yaml'), commit, call)).toBe('x: 1\n');
+    });
 
-      const blobs = new Map((await forge.listFiles(commit, call))?.map(({ path, blob }) => [path, blob]));
-      expect([...blobs.keys()]).toEqual(expect.arrayContaining(['README.md', 'nested/a/deep/er/two.yaml']));
-      expect(blobs.has('nested')).toBe(false);
-      expect(blobs.get('nested/b.yaml')).toBe(blobs.get('nested/Z/three.yaml'));
-      expect(blobs.get('nested/b.yaml')).not.toBe(blobs.get('README.md'));
+    test('lists the files of a commit, each with the ID of its content', async () => {
+      const files = {
+        'listed/a.sops.yaml': 'x: 1\n',
+        'listed/deep/er/copy.sops.yaml': 'x: 1\n',
+        'listed/größe 2.yaml': 'x: 2\n',
+      };
+      const wanted = await change('tree', [put('listed/a.sops.yaml', 'x: 0\n')]);
+      const { commit: first } = await forge.commit(wanted, call);
+      await getForge().reviewer.push(wanted.branch, files);
+      const listed = async (at: CommitId) =>
+        (await forge.listFiles(at, call))?.filter(({ path }) => path.startsWith('listed'));
+      const entry = (path: string, text: string) => ({
+        path,
+        blob: createHash('sha1').update(`blob ${text.length}\0${text}`).digest('hex'),
+      });
+      const last = await listed((await forge.head(wanted.branch, call)) ?? nowhere);
+      expect(new Set(last)).toEqual(new Set(Object.entries(files).map(([path, text]) => entry(path, text))));
+      expect(await listed(first)).toEqual([entry('listed/a.sops.yaml', 'x: 0\n')]);
+      expect(await listed(nowhere)).toBeUndefined();
     });
 
     test('reads a file of more than a megabyte only on request', async () => {
@@ -393,6 +409,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
     test.each(['merge', 'squash', 'rebase'] as const)(
       'reports the resulting commit after a %s',
       async (method) => {
+        const start = await baseHead();
         const { number, head, branch } = await propose(`by-${method}`, [
           put(`apps/${method}.yaml`, 'x: 1\n'),
         ]);
@@ -413,6 +430,9 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
         expect(await forge.isDescendant({ ancestor: held, of: base }, call)).toBe(true);
         expect(await forge.isDescendant({ ancestor: head, of: base }, call)).toBe(method === 'merge');
         expect(await forge.readFile(RepoPath.parse(`apps/${method}.yaml`), held, call)).toBe('x: 1\n');
+        const before = merged.beforeMerge ?? expect.fail('no commit from before the merge');
+        expect(await forge.isDescendant({ ancestor: start, of: before }, call)).toBe(true);
+        expect(await forge.readFile(RepoPath.parse(`apps/${method}.yaml`), before, call)).toBeUndefined();
         expect(await forge.closeProposal(number, call)).toMatchObject({ state: 'merged' });
         // Threat: an approved commit is put back onto the branch after another one was merged.
         await getForge().reviewer.push(branch, { [`apps/after-${method}.yaml`]: 'x: 1\n' });

@@ -165,6 +165,7 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
 
   'openssl rand -hex 32': {},
   'sops rotate -i ${}': { fill: [['secret.sops.yaml']] },
+  'git log --follow -- ${}': { fill: [['README.md']] },
   'git grep -lF ${}': { fill: [['creation_rules']] },
   'sops decrypt ${} | kubectl apply --server-side -f -': { fill: [['secret.sops.yaml']] },
   // talhelper isn't among the real programs: it prints YAML.
@@ -173,6 +174,7 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
     instead: { 'talhelper gensecret': "echo 'data: {token: x}'" },
   },
   'git fetch origin && git switch -c ${} origin/${}': { runBy: 'test/real/changed-secret.test.ts' },
+  'sops set --value-stdin ${} \'["${}"]["${}"]\'': { runBy: 'test/real/sops-edit.test.ts' },
   'sops edit ${}': { runBy: 'test/real/changed-secret.test.ts' },
   "git commit -m '${}' ${} && git push -u origin ${}": { runBy: 'test/real/changed-secret.test.ts' },
 };

@@ -130,11 +130,16 @@ describe('a file is left to a person', () => {
     expect(encrypter.findObstacle(change(text), ['token'], rule())).toBe(obstacle);
   });
 
-  test.each(['stringData', 'data'])('whose command sets a key under %s', async (section) => {
+  test.each([
+    ['stringData', false],
+    ['data', false],
+    ['stringData', true],
+    ['data', true],
+  ])('whose command sets a key under %s, from a file: %s', async (section, isFile) => {
     const { text } = await encryptWithSops(`${head}${section}:\n  token: T0xE\n  other: T0xE\n`);
     await writeFile(join(folder, 'f.sops.yaml'), text);
     const progress = { change: 'edit', target: 'media/app', properties: ['token'], notes: [] };
-    const edit = { base: 'main', url: '', values: [{ key: 'token', section }], renewsDataKey: true };
+    const edit = { base: 'main', url: '', values: [{ key: 'token', section, isFile }], renewsDataKey: true };
     const { lines } = editCard({ branch: 'b', edit, progress, object: { path: 'f.sops.yaml' } });
     const script = lines.map(plainText).filter((line) => /^(?:sops|printf) /.test(line));
     const PATH = `${dirname(await programPath('sops'))}:${process.env['PATH']}`;
@@ -142,8 +147,9 @@ describe('a file is left to a person', () => {
       cwd: folder,
       env: { PATH, HOME: folder, SOPS_AGE_KEY: key.identity },
     });
-    const value = ' 0123 "a" \\n $HOME';
-    running.child.stdin.end(`${value}\n`);
+    const value = ` 0123 "a" \\n $HOME${isFile ? '\nsecond line\n' : ''}`;
+    await writeFile(join(folder, 'new value'), value);
+    running.child.stdin.end(`${isFile ? 'new value' : value}\n`);
     await running;
     const edited = await readFile(join(folder, 'f.sops.yaml'), 'utf8');
     const read = (name: string) =>

@@ -5,10 +5,11 @@ import { ageKey } from './guard.ts';
 import { bootstrapOnHome } from './home.ts';
 import { listBootstrapSecrets } from './list.ts';
 import { showBootstrapSecret } from './status.ts';
+import { showBootstrapUsers } from './uses.ts';
 
 export const bootstrapSecretsFeature: Feature = {
   name: 'bootstrap-secrets',
   guards: { ageKey },
   homeSections: [bootstrapOnHome],
-  commandParts: { listBootstrapSecrets, showBootstrapSecret },
+  commandParts: { listBootstrapSecrets, showBootstrapSecret, showBootstrapUsers },
 };

@@ -44,7 +44,7 @@ function editLines(record: EditDetails): readonly Text[] {
     ...(cause === undefined ? [] : [`Chatelaine can’t replace this itself, because ${causes[cause]}.`]),
     'Someone who can decrypt the file must make this change:',
     ...editCommands(record).map((code) => [{ code }]),
-    ...(values === undefined ? [] : [valueAdvice(record.object.path)]),
+    ...(values === undefined ? [] : [valueAdvice(record.object.path, values)]),
   ];
 }
 
@@ -62,13 +62,23 @@ function editCommands({ branch, edit, object, progress }: EditDetails): readonly
   ];
 }
 
-/** `sops set` takes JSON, in which a bare token is invalid and digits would be a number. */
-function setCommand(path: string, { key, section }: NonNullable<ManualEdit['values']>[number]): string {
+type SetValue = NonNullable<ManualEdit['values']>[number];
+
+/**
+ * `sops set` takes JSON, in which a bare token is invalid and digits would be a number. Threat: a private key is pasted
+ * at the prompt, and the shell runs every line after the first, and keeps it in its history.
+ */
+function setCommand(path: string, { key, section, isFile }: SetValue): string {
   const encode = section === 'data' ? '@base64' : '.';
-  return `printf '${key}: '; IFS= read -rs V; printf %s "$V" | jq -Rs ${encode} | sops set --value-stdin ${path} '["${section}"]["${key}"]'; unset V`;
+  const set = `sops set --value-stdin ${path} '["${section}"]["${key}"]'`;
+  return isFile
+    ? `printf 'Path of the file with ${key}: '; IFS= read -r F; jq -Rs ${encode} <"$F" | ${set}`
+    : `printf '${key}: '; IFS= read -rs V; printf %s "$V" | jq -Rs ${encode} | ${set}; unset V`;
 }
 
-function valueAdvice(path: string): Text {
+function valueAdvice(path: string, values: readonly SetValue[]): Text {
+  if (values.every(({ isFile }) => isFile))
+    return 'Run one line at a time. Enter the path of a file outside the clone, and never the value itself. The value includes the file’s final line break.';
   return [
     'Run one line at a time. The prompt keeps the value out of your history, but only takes one line. For a longer value, use ',
     { code: `sops edit ${path}` },

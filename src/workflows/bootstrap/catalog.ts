@@ -13,7 +13,7 @@ import { compareNames, count } from '../../core/text.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { Context, Fleet } from '../../engine/operation.ts';
 import { isAgeKeyName } from './age-key.ts';
-import type { FileListing, RepositoryFile, SopsFiles } from './files.ts';
+import { encryptedSuffix, type FileListing, type RepositoryFile, type SopsFiles } from './files.ts';
 import { findPlacements, type PlacedSecret } from './placements.ts';
 import type { BootstrapSecret } from './secret.ts';
 
@@ -184,9 +184,14 @@ function inCluster(
       name: qualifiedName({ cluster: view.focus, name: isNamed ? first : (entry.path ?? first) }),
       view,
       deployments,
-      isAgeKey:
-        names.some((name) => ageKeyNames.has(name)) ||
-        (entry.file?.values ?? []).some(({ key }) => isAgeKeyName(key)),
+      isAgeKey: names.some((name) => ageKeyNames.has(name)) || hasAgeKeyName(entry),
     };
   });
+}
+
+/** A file for a `secretGenerator` has the key's name itself. */
+function hasAgeKeyName({ path, file }: Entry): boolean {
+  return [path?.replace(encryptedSuffix, '') ?? '', ...(file?.values ?? []).map(({ key }) => key)].some(
+    isAgeKeyName,
+  );
 }

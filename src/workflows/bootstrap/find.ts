@@ -37,6 +37,14 @@ export function secretsNamed(secrets: readonly BootstrapSecret[], typed: string)
   );
 }
 
+export function visibleSecretsNamed(
+  viewer: Pick<CatalogSource, 'fleet' | 'actor'>,
+  { secrets }: BootstrapCatalog,
+  typed: string,
+): readonly BootstrapSecret[] {
+  return secretsNamed(secrets, typed).filter((each) => mayAccess(viewer, 'read', each));
+}
+
 export interface FoundSecret {
   readonly secret: BootstrapSecret;
   readonly catalog: BootstrapCatalog;
@@ -53,7 +61,7 @@ export async function findInstead(
 ): Promise<FoundSecret> {
   if (!isUnknownName(error) || isExternalSecret(context, typed)) throw error;
   const catalog = await readCatalog(context);
-  const visible = secretsNamed(catalog.secrets, typed).filter((each) => mayAccess(context, 'read', each));
+  const visible = visibleSecretsNamed(context, catalog, typed);
   const named = visible.some(isFromGit) ? visible.filter(isFromGit) : visible;
   const [secret, another] = named;
   if (secret !== undefined && another === undefined) return { secret, catalog };

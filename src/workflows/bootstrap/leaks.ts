@@ -69,16 +69,19 @@ export function candidateRecipients({ secrets }: BootstrapCatalog, key: Bootstra
       .filter(({ secret }) => names.length === 0 || names.includes(formatObjectName(secret)))
       .map(({ unit }) => formatObjectName(unit)),
   );
-  const decrypted = secrets.filter(
-    (each) =>
-      each.view.focus === key.view.focus &&
-      each.secrets.some(({ unit }) => unit && units.has(formatObjectName(unit))),
+  const appliedBy = (isWanted: (unit: string) => boolean): readonly BootstrapSecret[] =>
+    secrets.filter(
+      (each) =>
+        each.file !== undefined &&
+        each.view.focus === key.view.focus &&
+        each.secrets.some(({ unit }) => unit && isWanted(formatObjectName(unit))),
+    );
+  // Many clusters have a copy of one key in each namespace. The key's own file may be encrypted for another key.
+  const decrypted = [appliedBy((unit) => units.has(unit)), appliedBy(() => units.size > 0)].find(
+    ({ length }) => length > 0,
   );
-  const recipientsOf = (some: readonly BootstrapSecret[]): readonly string[] => [
-    ...new Set(some.flatMap(({ file }) => file?.recipients ?? [])),
-  ];
-  const known = recipientsOf([...decrypted, key]);
-  return known.length > 0 ? known : recipientsOf(secrets);
+  const files = decrypted === undefined ? secrets : [...decrypted, key];
+  return [...new Set(files.flatMap(({ file }) => file?.recipients ?? []))];
 }
 
 export interface Remains {

@@ -20,9 +20,11 @@ export type HandoverCause = z.infer<typeof HandoverCause>;
 export const maxBaselines = 30;
 
 export const EncryptedChange = z.strictObject({
-  /** The commit that has the file as it was before. */
+  /** The commit that has the file as it was before. The merge updates it, because others may have changed the file. */
   base: CommitId,
-  /** The file's age recipients at that commit. */
+  /** The pull request's last commit. Set by the merge. */
+  head: CommitId.optional(),
+  /** The file's age recipients at the time of the request. */
   recipients: z.array(z.string()).readonly(),
   secrets: z.array(ChangedSecret).readonly(),
   manual: HandoverCause.optional(),

@@ -38,6 +38,7 @@ describe('the age key', () => {
     const [byKey, byName] = ['bootstrap/other.sops.yaml', 'bootstrap/sops-age.sops.yaml'];
     await push(world, {
       [byKey]: await encrypted(world, byKey, secret('other', { 'a.agekey': 'x' }, { namespace: 'media' })),
+      'bootstrap/flux.agekey.sops': await fileAt(world, 'talos/talsecret.sops.yaml'),
       [byName]: await encrypted(
         world,
         byName,
@@ -52,6 +53,9 @@ describe('the age key', () => {
       'new media/sops-age key --category bootstrap',
       'new media/fresh key --kind age --category bootstrap',
       'status flux-system/sops-age',
+      'undo flux-system/sops-age',
+      'remove flux-system/sops-age key',
+      'rotate bootstrap/flux.agekey.sops',
     ])
       expect(await said(world, line), line).toContain('runbooks/age-key.md');
     expect(world.gitHost.pulls()).toEqual([]);
@@ -69,6 +73,7 @@ describe('the age key', () => {
     });
     await waitFor(() => world.kubernetes.secretValue('media', 'sops-age', 'age.agekey'), 'the Secret');
     expect(await said(world, 'set media/sops-age identity')).toContain('runbooks/age-key.md');
+    expect(await said(world, 'remove media/sops-age identity')).toContain('runbooks/age-key.md');
   });
 });
 
@@ -202,6 +207,34 @@ describe('a file that a person edits', () => {
     expect(await said(world, 'rotate media/tunnel')).toContain(
       'the file’s recipients aren’t those of a rule',
     );
+  });
+});
+
+describe('a file with several Secrets', () => {
+  async function withTwoSecrets(namespace: string) {
+    const world = await startWorld();
+    await addApp(world);
+    const second = await encrypted(world, appFile, secret('second', { other: 'x' }, { namespace }));
+    await push(world, { [appFile]: `${await fileAt(world, appFile)}---\n${second}` });
+    return world;
+  }
+
+  test('has one open pull request, whichever name a request uses', async () => {
+    const world = await withTwoSecrets('media');
+    const branch = /switch -c (\S+)/.exec(await said(world, `set ${appFile} token`))?.[1];
+    await push(world, { [appFile]: `# edited\n${await fileAt(world, appFile)}` }, branch);
+    await world.gitHost.as('ada').open(branch, 'Change it');
+    await message(world, /waiting for approval/);
+    expect(await said(world, 'new media/tunnel more --category bootstrap')).toContain(
+      'has already requested',
+    );
+  });
+
+  test('needs a cluster-wide grant if they are in several namespaces, also for one key', async () => {
+    const world = await withTwoSecrets('flux-system');
+    const answer = await said(world, 'new media/tunnel token --category bootstrap', people.requester);
+    expect(answer).toContain('permission');
+    expect(answer).not.toContain('sops set');
   });
 });
 

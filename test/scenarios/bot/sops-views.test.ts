@@ -43,6 +43,23 @@ describe('the views', () => {
     expect(home).toContain('network/envoy-gateway: Ready');
   });
 
+  test('include `uses`, and the commands for Vault say what to do instead', async () => {
+    const world = await startWorld();
+    await addApp(world);
+    for (const [line, expected] of [
+      ['uses tunnel', '• Deployment media/tunnel'],
+      ['uses talos/talsecret', 'Can’t tell what uses talos/talsecret.sops.yaml'],
+      [`history ${appFile}`, `git log --follow -- ${appFile}`],
+      ['undo media/tunnel', 'revert its commit'],
+      ['sync media/tunnel', '/secret rotate media/tunnel'],
+    ])
+      expect(await said(world, line)).toContain(expected);
+    for (const command of ['uses', 'history'])
+      expect(await said(world, `${command} github-deploy-key`, people.requester)).toContain(
+        'no secret with that name',
+      );
+  });
+
   test('follow the grants, and need one for every namespace if the file has none', async () => {
     const world = await startWorld();
     await addApp(world);
@@ -210,6 +227,14 @@ describe('a leak', () => {
     const todo = await said(world, 'todo');
     expect(todo).toContain('talos/talsecret.sops.yaml');
     expect(todo).not.toContain(deployKey);
+  });
+
+  test('of an age key that Flux doesn’t use isn’t taken for the key of its own file', async () => {
+    const world = await startWorld();
+    const path = 'bootstrap/backup.sops.yaml';
+    const key = secret('backup', { 'a.agekey': 'x' }, { namespace: 'media' });
+    await push(world, { [path]: await encrypted(world, path, key) });
+    expect(await said(world, 'leaked media/backup --confirm')).toContain('Which recipient');
   });
 
   test('of a key that no cluster has is reported by its recipient', async () => {

@@ -67,7 +67,7 @@ export async function planDelivery(
  */
 export function previewDelivery(
   context: PlanContext,
-  recipients: Recipients,
+  recipients: AnyRecipients,
   rules: DeliveryRules,
 ): Promise<DeliveryState> {
   return withSharedReads(context, (sharing) => buildPlan(sharing, recipients, rules));

@@ -6,6 +6,7 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import { type Action, type Card, formatMarkup, sentence, type Text } from '../../../core/cards/card.ts';
 import { adviceLine } from '../../../core/cards/error-card.ts';
 import { commandExample } from '../../../core/cards/message.ts';
+import { ageKeyRunbook } from '../../../core/formats/sops/summary.ts';
 import { listKeys, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { generatedSources, keyNamesOf } from '../../../keys/values/sources.ts';
@@ -41,7 +42,18 @@ function cardOfStatus(state: ApplyState, status: OperationStatus): Card {
   }
   if (status.fault !== undefined) return stoppedCard(state, status.fault);
   if (wasWithdrawn(progress)) return withdrawnCard(progress);
+  if (state.isExposed === true) return exposedCard(progress);
   return progress.live?.state === 'done' ? liveCard(state) : notLiveCard(state);
+}
+
+export const exposedWarning = `A leaked age key may open this file, so treat the new value as leaked too. Follow ${ageKeyRunbook}.`;
+
+function exposedCard(progress: ProposalProgress): Card {
+  return proposalCard(progress, {
+    state: 'warning',
+    title: `${describeProposed(progress)}: merged, but the new value isn’t safe`,
+    lines: [exposedWarning],
+  });
 }
 
 /** Says what a person has to do before the change reaches the cluster. */

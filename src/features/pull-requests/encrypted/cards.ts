@@ -16,7 +16,13 @@ import { count, listKeys, nameKeys } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import type { StepProgress } from '../../../workflows/proposals/proposal.ts';
 import { lacksApproval } from '../../../workflows/proposals/unapproved-merges.ts';
-import { delayNotice, unapprovedWarning, unfinishedTitle, withdrawnCard } from '../apply/cards.ts';
+import {
+  delayNotice,
+  exposedWarning,
+  unapprovedWarning,
+  unfinishedTitle,
+  withdrawnCard,
+} from '../apply/cards.ts';
 import { applyInventory } from '../apply/inventory.ts';
 import { wasWithdrawn } from '../apply/withdrawal.ts';
 import {
@@ -83,9 +89,7 @@ function doubtsOf({ unchanged, isUncompared, isExposed }: MergedFile): readonly 
     ...(isUncompared
       ? ['Chatelaine doesn’t know the earlier file, so it can’t tell whether a value changed.']
       : []),
-    ...(isExposed
-      ? [`A leaked age key opens this file, so treat the new value as leaked too. Follow ${ageKeyRunbook}.`]
-      : []),
+    ...(isExposed ? [exposedWarning] : []),
   ];
 }
 

@@ -21,23 +21,35 @@ import { type FileRoute, findRoute } from './route.ts';
 import type { MergedFile, ReplaceState } from './state.ts';
 
 /** Undefined if the commit has no such file. */
-export async function readFileAt(
-  host: GitHost,
-  path: string,
-  at: CommitId,
-  call: Call,
-): Promise<SopsFile | DamagedFile | undefined> {
+type FileAt = SopsFile | DamagedFile | undefined;
+
+function isWhole(file: FileAt): file is SopsFile {
+  return file !== undefined && !('problem' in file);
+}
+
+export async function readFileAt(host: GitHost, path: string, at: CommitId, call: Call): Promise<FileAt> {
   const text = await host.readFile(RepoPath.parse(path), at, call);
   return text === undefined ? undefined : readSopsFile(text);
 }
 
+/** Empty if the commit has no such file, or a damaged one. */
+export async function readRecipientsAt(
+  host: GitHost,
+  path: string,
+  at: CommitId,
+  call: Call,
+): Promise<readonly string[]> {
+  return recipientsIn(await readFileAt(host, path, at, call));
+}
+
+export function recipientsIn(file: FileAt): readonly string[] {
+  return isWhole(file) ? file.recipients : [];
+}
+
 /** Says why an edited file may show a value that belongs in ciphertext. Undefined if it shows none. */
-export function findExposure(
-  before: SopsFile | DamagedFile | undefined,
-  after: SopsFile | DamagedFile,
-): string | undefined {
+export function findExposure(before: FileAt, after: SopsFile | DamagedFile): string | undefined {
   if ('problem' in after) return after.problem;
-  const { clear = [], values = [] } = before === undefined || 'problem' in before ? {} : before;
+  const { clear = [], values = [] } = isWhole(before) ? before : {};
   const has = (some: readonly ValuePlace[], { key, section }: ValuePlace): boolean =>
     some.some((each) => each.key === key && each.section === section);
   // In a file that had no plaintext at all, any new value belongs in ciphertext.
@@ -71,14 +83,20 @@ function endedBy(ending: MergedFile['ending']): Merge {
 export async function readMergedFile(context: StepContext<ReplaceState>, call: Call): Promise<Merge> {
   const { object, commit, encrypted } = context.state;
   const host = requireGitHost(context);
-  const [before, file] = await Promise.all([
-    encrypted && readFileAt(host, object.path, encrypted.base, call),
-    readFileAt(host, object.path, commit, call),
-  ]);
-  if (file === undefined || 'problem' in file || (before && findExposure(before, file)))
-    return endedBy('damaged');
-  const changed = before && !('problem' in before) ? changedKeys(before, file) : undefined;
+  const [before, proposed, file] = await Promise.all(
+    [encrypted?.base, encrypted?.head, commit].map(
+      async (at) => at && readFileAt(host, object.path, at, call),
+    ),
+  );
+  if (!isWhole(file) || (before && findExposure(before, file))) return endedBy('damaged');
+  const changed = keysChangedBy(proposed, before, file);
   return changed?.length === 0 ? endedBy('unchanged') : describeMerge(context, file, changed, call);
+}
+
+/** Threat: the merged file has another commit's new ciphertext, which would count as this pull request's. */
+function keysChangedBy(proposed: FileAt, before: FileAt, merged: SopsFile): readonly string[] | undefined {
+  if (!isWhole(before)) return undefined;
+  return isWhole(proposed) && changedKeys(before, proposed).length === 0 ? [] : changedKeys(before, merged);
 }
 
 /** `changed` is undefined if the earlier file is unknown. */
@@ -88,7 +106,7 @@ async function describeMerge(
   changed: readonly string[] | undefined,
   call: Call,
 ): Promise<Merge> {
-  const { object, commit, progress } = context.state;
+  const { object, commit, progress, encrypted } = context.state;
   const route = await findRoute(context, { path: object.path, commit, file, keys: changed ?? [] }, call);
   const { deployments, secrets, unit } = route;
   if (isAgeKey(deployments, { secrets: [object, ...secrets], keys: keysOf(file) })) return endedBy('age-key');
@@ -102,7 +120,9 @@ async function describeMerge(
       (key) => changed?.includes(key) === false || !keysOf(file).includes(key),
     ),
     isUncompared: changed === undefined,
-    isExposed: findLeakedRecipient(leaked, file.recipients) !== undefined,
+    // `sops updatekeys` removes a recipient, but keeps the data key that it could read.
+    isExposed:
+      findLeakedRecipient(leaked, [...file.recipients, ...(encrypted?.recipients ?? [])]) !== undefined,
     secrets,
     shape: shapeOf(file, route),
     manual: route.manual ?? ((progress.sharedWith ?? []).length > 0 ? ('shared' as const) : undefined),

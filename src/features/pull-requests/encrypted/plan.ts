@@ -23,6 +23,7 @@ import {
   requireProposalServices,
 } from '../../../workflows/proposals/services.ts';
 import { rulesFile } from '../plan/bootstrap-support.ts';
+import { assertNotProposed } from '../plan/repository.ts';
 import { stateForChange } from '../plan/state.ts';
 import { consumersOf, withFreshBaselines } from './baselines.ts';
 import { type FileRoute, findRoute } from './route.ts';
@@ -76,8 +77,9 @@ export async function checkEdit(
     findRoute(context, { path: object.path, commit, file, keys }, call),
     readLeakedAgeKeys(records, call),
   ]);
-  const isClusterWide =
-    object.kind === 'File' || new Set(route.secrets.map(({ namespace }) => namespace)).size > 1;
+  const untouched = file.secrets.filter((each) => route.secrets.every(({ name }) => name !== each.name));
+  const known = new Set([...route.secrets, ...untouched].flatMap(({ namespace }) => namespace ?? []));
+  const isClusterWide = object.kind === 'File' || known.size > 1;
   const namespaces = isClusterWide
     ? [everyNamespace]
     : [object.target, ...route.secrets].map(({ namespace }) => namespace);
@@ -87,6 +89,7 @@ export async function checkEdit(
     keys: [...keys, ...file.values.map(({ key }) => key)],
   });
   assertNotLeaked(leaked, object.path, file.recipients);
+  await assertNotProposed(context, requireProposalServices(context.gitops), name, { file: object.path });
   return {
     ...located,
     object: {
@@ -165,11 +168,14 @@ export async function planGuidedEdit(
   };
 }
 
+const namesOfFiles = /^(?:identity|known_hosts|ssh-privatekey)$|\.(?:pem|key|crt|json|ya?ml|toml|conf|env)$/;
+
 /** `sops set` only reaches the first document. Undefined unless it can set every key. */
 function settableValues({ file, keys }: CheckedEdit): ManualEdit['values'] {
   const values = keys.flatMap((key) => {
     const [only, another] = file.values.filter((each) => each.key === key);
-    return only?.section && only.document === 0 && !another ? { key, section: only.section } : [];
+    if (only?.section === undefined || only.document > 0 || another) return [];
+    return { key, section: only.section, isFile: only.isLong || namesOfFiles.test(key) || undefined };
   });
   return values.length > 0 && values.length === keys.length ? values : undefined;
 }

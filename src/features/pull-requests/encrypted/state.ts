@@ -20,7 +20,7 @@ const MergedFile = z.strictObject({
   unchanged: z.array(z.string()),
   /** Set if the earlier file is unknown, so that nothing shows whether a value changed. */
   isUncompared: z.boolean().optional(),
-  /** Set if a leaked age key opens it. */
+  /** Set if a leaked age key may open it. */
   isExposed: z.boolean().optional(),
   secrets: z.array(ChangedSecret).readonly(),
   /** Whether `kubectl` can apply it, as it is or with a namespace. */

@@ -25,6 +25,7 @@ import {
 } from '../../../repository/manifests.ts';
 import type { Note } from '../../../repository/notes.ts';
 import type { ProposalContext, ProposalServices } from '../../../workflows/proposals/services.ts';
+import { assertRulesNotLeaked } from './bootstrap-support.ts';
 
 export type CollisionContext = Pick<
   ProposalContext,
@@ -46,8 +47,9 @@ export async function assertNamespaceExists(
     cluster,
     deployer,
     vault,
-  }: CollisionContext & Pick<ProposalContext, 'deployer' | 'vault'>,
-  { manifests }: Pick<ProposalServices, 'manifests'>,
+    records,
+  }: CollisionContext & Pick<ProposalContext, 'deployer' | 'vault' | 'records'>,
+  { manifests, encrypter }: Pick<ProposalServices, 'manifests' | 'encrypter'>,
   snapshot: RepositorySnapshot,
   object: NewObject,
 ): Promise<void> {
@@ -57,7 +59,11 @@ export async function assertNamespaceExists(
   const inventoried = { kind: 'Namespace', group: '', namespace: '', name: namespace };
   if ((await snapshot.appliedBy(inventoried)) !== undefined) return;
   if (await manifests.createsNamespace(snapshot, object)) return;
-  if (object.category === 'bootstrap' && namespace === 'talos') throw talosSecretError(object.target);
+  if (object.category === 'bootstrap' && namespace === 'talos') {
+    const file = `${namespace}/${object.target.name}.sops.yaml`;
+    await assertRulesNotLeaked({ records, call }, encrypter, snapshot, file);
+    throw talosSecretError(file);
+  }
   const visible = (existing ?? []).filter((each) =>
     permissions.allows(actor, 'propose', { namespace: each as Namespace }),
   );
@@ -78,8 +84,7 @@ export async function assertNamespaceExists(
  * The error for a new secret in the pseudo-namespace `talos`. Talos secrets are not Kubernetes Secrets, and must be
  * generated with talhelper.
  */
-function talosSecretError({ namespace, name }: PlainObjectName): ChatelaineError {
-  const file = `${namespace}/${name}.sops.yaml`;
+function talosSecretError(file: string): ChatelaineError {
   return errorBeforeChange({
     code: 'manifest-refused',
     activity: 'planning a new secret',

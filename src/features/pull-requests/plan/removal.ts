@@ -25,6 +25,7 @@ import {
 } from '../../../repository/manifests.ts';
 import { describeNote, type Note } from '../../../repository/notes.ts';
 import { isSearchable, maxFilesSearched, mentions } from '../../../repository/references.ts';
+import { assertNotAgeKey } from '../../../workflows/bootstrap/age-key.ts';
 import { parseTarget } from '../../../workflows/proposals/parse-target.ts';
 import type { ProposeState } from '../../../workflows/proposals/proposal.ts';
 import {
@@ -187,11 +188,15 @@ async function planFiles(
   const { manifests } = requireProposalServices(context.gitops);
   const { category, keys } = request;
   if (keys.length === 0) return manifests.remove(snapshot, { kind: kindByCategory[category], target });
+  const secret = path === undefined ? undefined : context.secretSync.externalSecret(target);
+  assertNotAgeKey(await context.deployer.deployments(context.call), formatObjectName(target), {
+    secrets: [{ namespace: target.namespace, name: secret?.targetSecret ?? target.name }],
+    keys: [],
+  });
   if (kindByCategory[category] !== 'ExternalSecret')
     throw refused(
       'keys can only be removed from an ExternalSecret. A certificate or an encrypted file must be removed as a whole',
     );
-  const secret = path === undefined ? undefined : context.secretSync.externalSecret(target);
   if (path === undefined || secret === undefined)
     throw refused(
       `the ExternalSecret ${formatObjectName(target)} doesn’t exist, or the cluster is unreachable`,

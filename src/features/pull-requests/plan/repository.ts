@@ -44,13 +44,13 @@ export async function readBase(
 
 /**
  * Throws manifest-exists if a secret has an open proposal, or record-rejected if that proposal can't be read. The
- * proposal with the ID `ownId` is ignored.
+ * proposal with the ID `ownId` is ignored. An encrypted `file` can have several names, so any proposal for it counts.
  */
 export async function assertNotProposed(
   context: Pick<Context, 'call' | 'gitHost'>,
   gitops: Pick<ProposalServices, 'proposals' | 'fleet'>,
   target: string,
-  ownId?: string,
+  { ownId, file }: { readonly ownId?: string; readonly file?: string | undefined } = {},
 ): Promise<void> {
   const host = requireGitHost(context);
   const name = qualifiedTarget(gitops, {}, target);
@@ -61,7 +61,8 @@ export async function assertNotProposed(
       throw rejectedError(each, `checking pull request #${number}, which also changes ${name}`);
   }
   const same = readable.filter(
-    ({ record }) => qualifiedTarget(gitops, record, record.progress.target) === name,
+    ({ record }) =>
+      qualifiedTarget(gitops, record, record.progress.target) === name || record.object.path === file,
   );
   for (const { record } of same) {
     const { proposal } = record.progress;

@@ -1,10 +1,12 @@
 /** The operation that opens a proposal's pull request. */
 
 import type { DeliveringOperation } from '../../../changes/delivery/deliveries.ts';
+import type { Call } from '../../../core/async/call.ts';
 import { isRecoverableOrFrozen } from '../../../core/async/interruption.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
 import type { Card } from '../../../core/cards/card.ts';
 import { ChatelaineError, describeUnknown } from '../../../core/errors.ts';
+import { readSopsFile } from '../../../core/formats/sops/summary.ts';
 import { RepoPath } from '../../../core/names/git.ts';
 import { viewField } from '../../../core/ports/fleet.ts';
 import { dayMs } from '../../../core/time.ts';
@@ -17,7 +19,8 @@ import {
 } from '../../../engine/operation.ts';
 import { type StartContext, start } from '../../../engine/start.ts';
 import { toStoredError } from '../../../engine/stored-error.ts';
-import { ProposeState } from '../../../workflows/proposals/proposal.ts';
+import { assertNotLeaked, readLeakedAgeKeys } from '../../../workflows/bootstrap/age-key.ts';
+import { encryptsValues, ProposeState } from '../../../workflows/proposals/proposal.ts';
 import { changeOfProposal, checkProposer, touchedByProposal } from '../../../workflows/proposals/scope.ts';
 import {
   type ProposalServices,
@@ -27,6 +30,7 @@ import {
 } from '../../../workflows/proposals/services.ts';
 import { approvalsNeeded, firstApproval } from '../approval.ts';
 import { findApprovers, findReviewers } from '../approvers.ts';
+import { recipientsIn } from '../encrypted/compare.ts';
 import { assertNotProposed } from '../plan/repository.ts';
 import { assertNotReserved } from '../plan/reserved-paths.ts';
 import { type SharingContext, withSharingClusters } from '../plan/shared-files.ts';
@@ -173,7 +177,11 @@ async function push(context: StepContext<ProposeState>, gitops: ProposalServices
   const call = context.within(gitHostTimeoutMs);
   // Check again under the lock, because two people may have requested the same secret or path at once.
   await retryWhileUnavailable(context.clock, call, async () => {
-    await assertNotProposed({ ...context, call }, gitops, progress.target, context.id);
+    await assertNotProposed({ ...context, call }, gitops, progress.target, {
+      ownId: context.id,
+      file: progress.change === 'edit' ? object.path : undefined,
+    });
+    await assertStillSafe(context, call);
     if (progress.change !== 'new' || path === undefined) return;
     const inView = requireProposalServices(servicesInView(gitops, context.view));
     await assertNotReserved(inView, { target: object, path }, call);
@@ -186,6 +194,14 @@ async function push(context: StepContext<ProposeState>, gitops: ProposalServices
   };
   const { commit } = await retryWhileUnavailable(context.clock, call, () => host.commit(change, call));
   await context.save({ commit });
+}
+
+/** An age key may have been reported since the plan, for example while the Git host was down. */
+async function assertStillSafe({ state, records }: StepContext<ProposeState>, call: Call): Promise<void> {
+  const { progress, files, object } = state;
+  const file = files.find(({ path }) => path === object.path);
+  if (!encryptsValues(progress) || file === undefined || !('text' in file)) return;
+  assertNotLeaked(await readLeakedAgeKeys(records, call), file.path, recipientsIn(readSopsFile(file.text)));
 }
 
 async function openPullRequest(context: StepContext<ProposeState>, gitops: ProposalServices): Promise<void> {

@@ -53,7 +53,7 @@ export async function assertNamesAreFree(
   const { gitops, view } = context;
   const earlier: Partial<Definition> = { ...(before?.namespace === now.namespace && before) };
   const isRenamed = formatObjectName(target) !== formatObjectName(object);
-  if (isRenamed) await assertNotProposed(context, gitops, formatFullName(view, target), id);
+  if (isRenamed) await assertNotProposed(context, gitops, formatFullName(view, target), { ownId: id });
   if (earlier.name !== now.name) {
     const found = await gitops.manifests.find(draft, { kind: 'ExternalSecret', target });
     if (found !== undefined && found.path !== object.path)

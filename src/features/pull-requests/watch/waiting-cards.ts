@@ -20,6 +20,8 @@ export interface OpenStatus {
   readonly isExpiring?: boolean;
   /** A problem with the pushed file. */
   readonly problem?: string;
+  /** What `problem` means for people. It replaces the usual next step. */
+  readonly heldStep?: string;
   readonly revised?: RevisionSummary | undefined;
   readonly conflicts?: boolean;
   /** Why the reviews so far are not enough, in the words of the commit status. */
@@ -33,7 +35,7 @@ export function waitingCard(progress: ProposalProgress, status: OpenStatus): Car
   const problem = problemOf(status);
   const expiry =
     expires === undefined ? [] : [' If it isn’t merged by ', { time: expires }, ', it will be closed.'];
-  const { step, lines, ...buttons } = conflicts ? conflict : nextStep(progress, status);
+  const { step, lines, ...buttons } = conflicts ? conflictOf(progress) : nextStep(progress, status);
   const [first = '', ...rest] = lines;
   return proposalCard(progress, {
     state: [problem, progress.unfit, conflicts, isExpiring].some(Boolean) ? 'warning' : 'waiting',
@@ -41,7 +43,7 @@ export function waitingCard(progress: ProposalProgress, status: OpenStatus): Car
     lines: [
       ...(problem === undefined ? [] : [problem]),
       ...unfitLines(progress),
-      [...[first].flat(), ...expiry],
+      ...(lines.length + expiry.length === 0 ? [] : [[...[first].flat(), ...expiry]]),
       ...rest,
       ...destinationLines(revised),
     ],
@@ -65,12 +67,14 @@ interface NextStep {
   readonly actions?: readonly Action[];
 }
 
-const conflict: NextStep = {
-  step: 'blocked by a merge conflict',
-  lines: [
-    'Someone else changed the same lines. Resolve the conflict, or close the pull request and run the command again.',
-  ],
-};
+/** Threat: someone combines two versions of a SOPS file by hand. Its MAC then fails, and nobody can decrypt it. */
+function conflictOf({ change }: ProposalProgress): NextStep {
+  const advice =
+    change === 'edit'
+      ? 'Someone else changed the encrypted file, and two versions of it can’t be combined. Close the pull request, and run the command again.'
+      : 'Someone else changed the same lines. Resolve the conflict, or close the pull request and run the command again.';
+  return { step: 'blocked by a merge conflict', lines: [advice] };
+}
 
 const unfollowed: NextStep = {
   step: 'Chatelaine can’t follow the edit',
@@ -86,6 +90,7 @@ function replaceFirst(progress: ProposalProgress): NextStep {
 }
 
 function nextStep(progress: ProposalProgress, status: OpenStatus): NextStep {
+  if (status.heldStep !== undefined) return { step: status.heldStep, lines: [] };
   if (status.revised?.problem !== undefined) return unfollowed;
   return progress.unfit === undefined ? reviewStep(progress, status) : replaceFirst(progress);
 }

@@ -1,16 +1,19 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
+import { talosRecipient } from '../../../../playground/git-host/sops-files.ts';
 import { createEncrypter } from '../../../../src/adapters/clients/sops/write-secret.ts';
 import { type Card, plainText } from '../../../../src/core/cards/card.ts';
 import { systemClock } from '../../../../src/core/clock.ts';
 import { BranchName } from '../../../../src/core/names/git.ts';
 import { KeyName, ResourceName } from '../../../../src/core/names/names.ts';
 import { SecretValue } from '../../../../src/core/secret-value.ts';
+import { LeakedObjects } from '../../../../src/keys/leaks/leaked-objects.ts';
 import { objectName } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
 import { gitSource, kustomization, sightOf } from '../../../support/flux-objects.ts';
 import { type GitHarness, openGitHarness } from '../../../support/git-harness.ts';
-import { shownText } from '../../../support/harness.ts';
+import { admin, shownText } from '../../../support/harness.ts';
+import { recordsIn, signed } from '../../../support/records.ts';
 
 /* An existing encrypted file: a person changes it with sops and opens the pull request, and the bot follows that. */
 
@@ -20,13 +23,21 @@ const ask = 'secret new media/jellyseerr smtp --category bootstrap';
 const lastOf = (harness: GitHarness): Card => harness.messages.at(-1)?.at(-1) as Card;
 const titleOf = (harness: GitHarness): string => plainText(lastOf(harness).title);
 
-async function encrypted(harness: GitHarness, names: readonly string[]): Promise<string> {
+async function encrypted(
+  harness: GitHarness,
+  names: readonly string[],
+  value = 'x',
+  recipient?: string,
+): Promise<string> {
   const encrypter = createEncrypter({ random: randomBytes, clock: systemClock });
   const rules = harness.gitHost.fileAt('main', '.sops.yaml') ?? '';
-  const values = new Map(names.map((name) => [KeyName.parse(name), new SecretValue(`of ${name}`)]));
+  const values = new Map(names.map((name) => [KeyName.parse(name), new SecretValue(value)]));
   return encrypter.encryptSecret(
     { name: ResourceName.parse('jellyseerr'), type: 'Opaque', labels: {}, values, substituted: false },
-    encrypter.ruleFor({ path: '.sops.yaml', text: rules }, file),
+    {
+      ...encrypter.ruleFor({ path: '.sops.yaml', text: rules }, file),
+      ...(recipient && { recipients: [recipient] }),
+    },
   );
 }
 
@@ -200,11 +211,60 @@ describe('a change to an existing encrypted file', () => {
     push(harness, await inClear(harness));
     await approve(harness, 'kim', branch);
     await harness.follow(() => lastOf(harness).state === 'warning');
-    expect(titleOf(harness)).toContain('waiting for approval');
+    expect(titleOf(harness)).toContain('don’t merge the pull request');
     expect(await statusOf(harness, branch)).toBe('pending');
     await harness.gitHost.closeProposal(1);
     await harness.follow(() => titleOf(harness).includes('was not changed'));
     expect(shownText(lastOf(harness))).toContain('treat it as leaked');
+  });
+
+  test.each(['before', 'after'])(
+    'replaces nothing if the new ciphertext is from another commit, made %s its branch',
+    async (when) => {
+      const harness = await withFile();
+      const { gitHost } = harness;
+      await harness.ask(ask);
+      const [old, other] = [gitHost.fileAt('main', file), await encrypted(harness, ['token', 'smtp'])];
+      if (when === 'before') gitHost.put(file, other);
+      const branch = push(harness, `# rotated\n${when === 'before' ? other : old}`);
+      gitHost.openBy('robin', branch, 'Change it');
+      await approve(harness, 'kim', branch);
+      await harness.follow(() => titleOf(harness).includes('approved by kim'));
+      if (when === 'after') {
+        // Git combines the two changes, and Gitea only reports where the branch began.
+        const [beforeMerge, proposal] = [await gitHost.head(gitHost.base), gitHost.proposal.bind(gitHost)];
+        gitHost.put(file, `# rotated\n${other}`);
+        const mergeCommit = await gitHost.head(gitHost.base);
+        gitHost.proposal = async (number) => ({
+          ...(await proposal(number)),
+          state: 'merged',
+          mergeCommit,
+          beforeMerge,
+        });
+      } else gitHost.merge(1);
+      applied(harness);
+      await harness.follow(() => ['warning', 'success'].includes(lastOf(harness).state));
+      expect(shownText(lastOf(harness))).toContain('changed no encrypted value');
+    },
+  );
+
+  test('is not to be combined by hand after a conflict', async () => {
+    const harness = await withFile();
+    await proposed(harness);
+    harness.gitHost.conflict(1);
+    harness.gitHost.put(file, await encrypted(harness, ['token']));
+    await harness.follow(() => titleOf(harness).includes('conflict'));
+    expect(shownText(lastOf(harness))).toContain('two versions of it can’t be combined');
+  });
+
+  test.each([
+    ['token', 'x', 'read -rs V'],
+    ['identity', 'x', 'Path of the file with identity'],
+    ['token', 'x'.repeat(220), 'Path of the file with token'],
+  ])('takes %s from a file if it likely has several lines (%#)', async (key, value, expected) => {
+    const harness = await withFile();
+    harness.gitHost.put(file, await encrypted(harness, [key, 'other'], value));
+    expect(shownText(await harness.ask(ask.replace('smtp', key)))).toContain(expected);
   });
 
   test('keeps its branch after a close, because a person pushed it', async () => {
@@ -232,6 +292,103 @@ describe('a change to an existing encrypted file', () => {
     const text = shownText(await harness.ask(ask));
     expect(text).toContain('because the file is not encrypted with SOPS');
     expect(text).not.toContain('token: x');
+  });
+});
+
+describe('an age key that is reported after the request', () => {
+  const create = 'secret new media/jellyseerr token --category bootstrap';
+  const ownRecipient = ({ gitHost }: GitHarness) => /age1\w+/.exec(gitHost.fileAt('main', '.sops.yaml'))[0];
+  const report = (harness: GitHarness, role = ownRecipient(harness)) =>
+    new LeakedObjects(recordsIn(harness.leases)).add(
+      { kind: 'age-key', target: role, role, reportedAt: new Date().toISOString(), scopes: [], by: admin },
+      call,
+    );
+  const hasEnded = (harness: GitHarness) => async () => (await harness.proposals.list(call)).length === 0;
+
+  test('stops the push of a file that was already encrypted', async () => {
+    const harness = openGitHarness();
+    const scan = harness.proposals.scan.bind(harness.proposals);
+    let scans = 0;
+    // The second scan is the one under the lock.
+    harness.proposals.scan = async (each) => {
+      if (++scans === 2) await report(harness);
+      return scan(each);
+    };
+    expect(shownText(await harness.ask(create))).toContain('whose age key has leaked');
+    expect(harness.gitHost.did.filter((did) => /^(?:commit|open)/.test(did))).toEqual([]);
+  });
+
+  test('takes the approval from a new file', async () => {
+    const harness = openGitHarness();
+    await harness.ask(create);
+    const { branch } = await harness.gitHost.proposal(1);
+    await approve(harness, 'kim', branch);
+    await harness.follow(() => titleOf(harness).includes('approved by kim'));
+    await report(harness);
+    await harness.follow(() => titleOf(harness).includes('don’t merge'));
+    expect(await statusOf(harness, branch)).toBe('pending');
+  });
+
+  test('keeps the merge of a new file from being green', async () => {
+    const harness = openGitHarness();
+    await harness.ask(create);
+    await report(harness);
+    harness.gitHost.merge(1);
+    applied(harness);
+    await harness.follow(hasEnded(harness));
+    expect(lastOf(harness).state).toBe('warning');
+    expect(shownText(lastOf(harness))).toContain('treat the new value as leaked too');
+  });
+
+  test('blocks a pushed file that has gained its recipient', async () => {
+    const harness = await withFile();
+    await proposed(harness);
+    await report(harness, talosRecipient);
+    push(harness, await encrypted(harness, ['token', 'smtp'], 'x', talosRecipient));
+    await harness.follow(() => titleOf(harness).includes('don’t merge'));
+  });
+
+  test('keeps a merge from being green that has only lost its recipient', async () => {
+    const harness = await withFile();
+    await proposed(harness);
+    push(harness, await encrypted(harness, ['token', 'smtp'], 'x', talosRecipient));
+    await report(harness);
+    harness.gitHost.merge(1);
+    applied(harness);
+    await harness.follow(hasEnded(harness));
+    expect(shownText(lastOf(harness))).toContain('treat the new value as leaked too');
+  });
+
+  test('may be in an unreadable record, which suspends the commands and the approval', async () => {
+    const harness = await withFile();
+    const setUnreadable = async () => {
+      await report(harness, talosRecipient);
+      const [name, lease] = [...harness.leases.stored].find(([each]) => each.includes('leak-'));
+      harness.leases.stored.set(name, signed(lease, 'leak', { kind: 'newer' }));
+      return () => harness.leases.stored.delete(name);
+    };
+    await harness.ask(ask);
+    const repair = await setUnreadable();
+    await harness.follow(() => titleOf(harness).includes('don’t edit the file yet'));
+    expect(shownText(lastOf(harness))).not.toContain('sops edit');
+    repair();
+    const branch = push(harness, await encrypted(harness, ['token', 'smtp']));
+    harness.gitHost.openBy('robin', branch, 'Change it');
+    await approve(harness, 'kim', branch);
+    await harness.follow(() => titleOf(harness).includes('approved by kim'));
+    await setUnreadable();
+    await harness.follow(() =>
+      shownText(lastOf(harness)).includes('Can’t check whether an age key has leaked'),
+    );
+    expect(await statusOf(harness, branch)).toBe('pending');
+  });
+
+  test('stops the command that would create the Talos secrets', async () => {
+    const harness = openGitHarness();
+    harness.cluster.existing = ['media'];
+    await report(harness);
+    const text = shownText(await harness.ask('secret new talos/talsecret token --category bootstrap'));
+    expect(text).toContain('whose age key has leaked');
   });
 });
 

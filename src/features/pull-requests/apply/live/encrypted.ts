@@ -1,9 +1,13 @@
 /** Checks that a change to a SOPS-encrypted file is live. */
 
 import type { Call } from '../../../../core/async/call.ts';
+import { retryWhileUnavailable } from '../../../../core/async/retry.ts';
 import { formatObjectName } from '../../../../core/names/names.ts';
 import type { Applier } from '../../../../core/ports/deployer.ts';
-import type { ApplyContext } from '../../../../workflows/proposals/proposal.ts';
+import { findLeakedRecipient, readLeakedAgeKeys } from '../../../../workflows/bootstrap/age-key.ts';
+import { type ApplyContext, encryptsValues } from '../../../../workflows/proposals/proposal.ts';
+import { requireGitHost } from '../../../../workflows/proposals/services.ts';
+import { readRecipientsAt } from '../../encrypted/compare.ts';
 import { type CheckResult, type LiveCheck, removalCheck } from './check.ts';
 
 export const appliedSecret: LiveCheck = {
@@ -25,6 +29,23 @@ export const encryptedFile: LiveCheck = {
     text: `${state.object.path} can’t be verified from the cluster`,
   }),
 };
+
+/** Returns true, and saves that, if a leaked age key opens the merged file. Throws if the leaks can't be read. */
+export async function checkExposure(context: ApplyContext): Promise<boolean> {
+  const { progress, object, commit, applyMs } = context.state;
+  if (!encryptsValues(progress)) return false;
+  const call = context.within(applyMs, 'exposure');
+  const why = await retryWhileUnavailable(context.clock, call, async () =>
+    findLeakedRecipient(
+      await readLeakedAgeKeys(context.records, call),
+      await readRecipientsAt(requireGitHost(context), object.path, commit, call),
+    ),
+  );
+  if (why === undefined) return false;
+  const live = { state: 'skipped', text: 'not verified' } as const;
+  await context.save({ progress: { ...progress, live }, isExposed: true });
+  return true;
+}
 
 /**
  * Verifies a SOPS-encrypted Secret. The bot can't read Secrets, so it only checks that Flux or Argo CD lists this one

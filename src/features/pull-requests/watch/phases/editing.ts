@@ -6,12 +6,12 @@ import type { CommitId } from '../../../../core/names/names.ts';
 import { approvalContext, type Proposal } from '../../../../core/ports/git-host.ts';
 import { storedText } from '../../../../repository/notes.ts';
 import { findLeakedRecipient, readLeakedAgeKeys } from '../../../../workflows/bootstrap/age-key.ts';
-import type { StoredProposal } from '../../../../workflows/proposals/proposal.ts';
+import { encryptsValues, type StoredProposal } from '../../../../workflows/proposals/proposal.ts';
 import { showApproval } from '../../approval.ts';
 import { editCard, notPushedCard } from '../../edit-cards.ts';
-import { findExposure, readFileAt } from '../../encrypted/compare.ts';
+import { findExposure, readFileAt, readRecipientsAt } from '../../encrypted/compare.ts';
 import { waitingCard } from '../waiting-cards.ts';
-import type { PhaseContext } from './context.ts';
+import { notifyOnce, type PhaseContext } from './context.ts';
 
 /** Returns the updated proposal once the person has opened its pull request. */
 export async function awaitPullRequest(context: PhaseContext): Promise<StoredProposal | undefined> {
@@ -28,46 +28,81 @@ export async function awaitPullRequest(context: PhaseContext): Promise<StoredPro
     const proposal = { number: pull.number, url: pull.url };
     return gitops.proposals.change(stored, { ...record, progress: { ...progress, proposal } }, call);
   }
-  const exposure = await findLeakProblem(context);
-  if (exposure !== undefined) {
-    await messages.showFinal(record, notPushedCard(progress, exposure), call);
+  const leak = await findLeakProblem(context, record.encrypted?.recipients ?? []);
+  if (leak?.isExposed === true) {
+    await messages.showFinal(record, notPushedCard(progress, leak.text), call);
     await gitops.proposals.forget(stored, call);
     return undefined;
   }
   const head = await gitHost.head(branch, call);
   const problem = head && (await findPushedFileProblem(context, head));
-  await messages.show(record, editCard(record, { expires, isPushed: head !== undefined, problem }), call);
+  const card = leak
+    ? waitingCard(progress, { problem: leak.text, heldStep: 'don’t edit the file yet' })
+    : editCard(record, { expires, isPushed: head !== undefined, problem });
+  await messages.show(record, card, call);
   if (problem !== undefined) await saveNote(context, problem);
   return undefined;
 }
 
 /**
- * Checks an encrypted file's pull request. If the file is missing, not fully encrypted or open to a leaked key, sets the approval status to
- * pending, explains why on the card, and returns true.
+ * Checks an encrypted file's pull request. If the file is missing, not fully encrypted or possibly open to a leaked key,
+ * sets the approval status to pending, explains why on the card, and returns true.
  */
 export async function blockIfExposed(context: PhaseContext, { head }: Proposal): Promise<boolean> {
   const { stored, gitHost, messages, call } = context;
   const { record } = stored;
-  if (record.progress.change !== 'edit') return false;
-  const pushed = head === record.commit ? undefined : await findPushedFileProblem(context, head);
-  const problem = pushed ?? (await findLeakProblem(context));
+  if (!encryptsValues(record.progress)) return false;
+  const isEdited = record.progress.change === 'edit' && head !== record.commit;
+  const pushed = isEdited ? await findPushedFileProblem(context, head) : undefined;
+  const problem =
+    pushed === undefined
+      ? await findLeakProblem(context, await recipientsOf(context, head))
+      : { text: pushed, isExposed: true };
   if (problem === undefined) return false;
   const description = 'the encrypted file failed validation';
   await showApproval(gitHost, head, { context: approvalContext, state: 'pending', description }, call);
   const { approval: _outdated, ...progress } = record.progress;
-  await messages.show(record, waitingCard(progress, { problem }), call);
-  await saveNote(context, problem);
+  const card = waitingCard(progress, { problem: problem.text, heldStep: 'don’t merge the pull request' });
+  await messages.show(record, card, call);
+  if (!problem.isExposed) return true;
+  await notifyOnce(context, card, `${head} isn’t safe`);
+  await saveNote(context, problem.text);
   return true;
 }
 
+/** The earlier recipients count too, because `sops updatekeys` keeps the data key that they could read. */
+async function recipientsOf(
+  { stored: { record }, gitHost, memory, call }: PhaseContext,
+  head: CommitId,
+): Promise<readonly string[]> {
+  if (memory.recipients?.at !== head)
+    memory.recipients = { at: head, all: await readRecipientsAt(gitHost, record.object.path, head, call) };
+  return [...memory.recipients.all, ...(record.encrypted?.recipients ?? [])];
+}
+
+interface FileProblem {
+  readonly text: string;
+  /** False if that is unknown. */
+  readonly isExposed: boolean;
+}
+
 /** An age key may have been reported since the request. */
-async function findLeakProblem({ stored, records, call }: PhaseContext): Promise<string | undefined> {
-  const { encrypted, object } = stored.record;
-  const why = encrypted && findLeakedRecipient(await readLeakedAgeKeys(records, call), encrypted.recipients);
-  return (
-    why &&
-    `A new value isn’t safe in ${object.path}, because ${why}. Treat any value that was pushed as leaked. Follow ${ageKeyRunbook}, and then ask again.`
-  );
+async function findLeakProblem(
+  { stored, records, call }: PhaseContext,
+  recipients: readonly string[],
+): Promise<FileProblem | undefined> {
+  try {
+    const why = findLeakedRecipient(await readLeakedAgeKeys(records, call), recipients);
+    if (why === undefined) return undefined;
+    const text = `A new value isn’t safe in ${stored.record.object.path}, because ${why}. Treat any value that was pushed as leaked. Follow ${ageKeyRunbook}, and then ask again.`;
+    return { text, isExposed: true };
+  } catch (error) {
+    if (!isKnownError(error, 'record-rejected')) throw error;
+    return {
+      text: `Can’t check whether an age key has leaked: ${error.problem}. ${error.next}`,
+      isExposed: false,
+    };
+  }
 }
 
 /**

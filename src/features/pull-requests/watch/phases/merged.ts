@@ -93,8 +93,12 @@ export async function awaitApprovedMerge(
   } = revision?.state === 'followed' ? revision.record : record;
   // Saving `merged` frees the secret's name for another proposal, and lets people enter the missing values.
   const accepted = { ...final, progress: { ...final.progress, approval, merged }, merged: commit, expiresAt };
-  const encrypted = record.encrypted && { ...record.encrypted, mergedAt: pull.endedAt };
-  return gitops.proposals.change(stored, { ...accepted, encrypted }, call);
+  return gitops.proposals.change(stored, { ...accepted, encrypted: asMerged(record, pull) }, call);
+}
+
+function asMerged({ encrypted }: ProposalRecord, pull: Proposal): ProposalRecord['encrypted'] {
+  const { beforeMerge, head, endedAt: mergedAt } = pull;
+  return encrypted && { ...encrypted, base: beforeMerge ?? encrypted.base, head, mergedAt };
 }
 
 interface MergedEdit {

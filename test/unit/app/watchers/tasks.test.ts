@@ -54,8 +54,9 @@ async function runNight(checkMember, harness = openHarness()) {
       kubernetes: { cluster: harness.cluster, secretSync: harness.cluster },
       home: harness.view,
       owner: 'test',
+      connections: { productOf: () => undefined },
     } as never,
-    { checkMember, threads: surface, cards: surface, refreshHomes: async () => {} },
+    { checkMember, alertmanagers: [], threads: surface, cards: surface, refreshHomes: async () => {} },
   );
   onTestFinished(() => watch.close());
   const result = await untilPasses(

@@ -42,8 +42,9 @@ async function world(tree: Answers) {
   return { gitHost: adapter.gitHost, asked, trees };
 }
 
-const blob = (path: string, mode = '100644') => ({ path, mode, type: 'blob' });
-const folder = (path: string) => ({ path, mode: '040000', type: 'tree' });
+const sha = 'b'.repeat(40);
+const blob = (path: string, mode = '100644') => ({ path, mode, type: 'blob', sha });
+const folder = (path: string) => ({ path, mode: '040000', type: 'tree', sha });
 const whole = (...tree: readonly object[]): Reply => ({ status: 200, body: { tree, truncated: false } });
 const withoutTree = [{ name: 'alone.yaml', kind: 'file' }];
 
@@ -77,7 +78,7 @@ describe('the tree of a commit', () => {
       whole(
         blob('run.sh', '100755'),
         blob('link', '120000'),
-        { path: 'other', mode: '160000', type: 'commit' },
+        { path: 'other', mode: '160000', type: 'commit', sha },
         folder('apps'),
       ),
     );

@@ -57,7 +57,8 @@ test('--since takes a date, but not a future one', async () => {
   expect(shownText(await harness.ask('secret activity --since 2999-01-01'))).toContain('is in the future');
 });
 
-test('the button of a batch preview keeps --before, as a fixed time', async () => {
+test('the button of a batch preview has --before as a fixed time, which is never in the future', async () => {
   const preview = await openHarness().ask('secret leaked media/jellyfin --before 2999-01-02');
-  expect(preview.actions?.[0]?.command.line).toContain('--before 2999-01-02T00:00:00.000Z --confirm');
+  const [, before] = /--before (\S+Z) --confirm/.exec(preview.actions?.[0]?.command.line ?? '') ?? [];
+  expect(Date.parse(before)).toBeLessThanOrEqual(Date.now());
 });

@@ -387,7 +387,7 @@ This page lists every configuration key. **In an installed bot, they go under \`
 The CLI reads the same keys from \`--config FILE\`, \`CHATELAINE_CONFIG\` or \`chatelaine.yaml\`. The file contains no secrets: each credential names a file or an
 environment variable. Unknown keys are errors, and YAML anchors and merge keys work. Editors can use the [schema](reference/chatelaine.schema.json).
 
-A minimal configuration needs \`slack.botToken\`, \`slack.appToken\`, \`vault.address\`, \`vault.auth\`, \`groups\` and \`grants\`. The
+A minimal configuration needs \`slack.botToken\`, \`slack.appToken\`, \`vault.address\`, \`vault.auth\`, \`groups\` and \`grants\`. Without Slack, it needs \`alerts.alertmanager\` instead of the tokens and groups. The
 [full example](reference/chatelaine.example.yaml) has every key.
 
 ## Keys

@@ -82,7 +82,7 @@ If the bot manages [several clusters or Vault servers](clusters.md):
 - An outage in another cluster doesn't affect \`chatelaine_ready\` or the \`/readyz\` endpoint. They depend only on Slack, and on the cluster that the bot runs in.
 
 ## Alerts
-The Helm chart provides the following Prometheus alert rules. The bot normally reports a problem in Slack before the corresponding rule fires.
+The Helm chart provides the following Prometheus alert rules. The bot normally reports a problem itself before the corresponding rule fires.
 Use the rules to be alerted when the bot can't send its own alerts. If it sends to Alertmanager itself, [most of them are duplicates](alertmanager.md#routes).
 
 In the summaries, POD stands for the name of a Vault node, and NAME stands for the name of a Vault server or cluster.

@@ -43,13 +43,18 @@ export async function findFormerKeys(
   return former.filter((key) => inUse.includes(key) || keyStateOf({}, metadata, key).isIssued);
 }
 
-/** Vault doesn't list the keys of a deleted version, so this list may be incomplete. */
+/**
+ * Vault doesn't list the keys of a deleted version, so this list may be incomplete. An ExternalSecret that has never
+ * synced counts too, because it gets the values once the version is restored.
+ */
 async function guessKeys(
-  { vault, call }: Context,
+  { vault, call, secretSync }: Context,
   path: VaultPath,
   metadata: Dated,
 ): Promise<readonly KeyName[]> {
   const earlier = metadata.versions.findLast(({ state }) => state === 'live');
   const listed = earlier ? dottedNames(await vault.versionKeys(path, earlier.version, call)) : [];
-  return [...listed, ...keysWithLocation(metadata).filter((key) => !includesKey(listed, key))];
+  const read = metadata.currentVersion > 0 ? keysNamedByReaders(secretSync.readersOf(path), path, listed) : [];
+  const named = new Set([...keysWithLocation(metadata), ...read]);
+  return [...listed, ...[...named].filter((key) => !includesKey(listed, key))];
 }

@@ -214,3 +214,15 @@ describe('a deleted version of which no key is known', () => {
     expect(await leakItems(harness)).toEqual([]);
   });
 });
+
+test.each([path, `${path} token`])(
+  'leaked %s covers a deleted version that the ExternalSecret has never synced',
+  async (scope) => {
+    const harness = open('names', {});
+    harness.cluster.add(externalSecret(path, [], { reads: reads.names, refreshTime: undefined }));
+    mark(harness, 'deleted');
+    await harness.ask(`secret leaked ${scope} --confirm`);
+    mark(harness, 'undeleted');
+    expect((await leakItems(harness)).map(({ key }) => key)).toContain('token');
+  },
+);

@@ -71,10 +71,10 @@ export class Chat {
   }
 
   /** Returns the last message that `act` posts, or else the edited `pressed`, once the bot has finished or waits for a person. */
-  async answerTo(origin: string, act: () => unknown, pressed?: Entry): Promise<Message> {
+  async answerTo(origin: string, act: () => unknown, pressed?: Entry, isRetry = false): Promise<Message> {
     const before = new Map(this.entries().map(({ ts, version }) => [ts, version]));
     const formBefore = this.#slack.modal(this.#user)?.id;
-    await this.#deliver(act);
+    const outcome = await this.#deliver(act);
     const answer = await within(answerSeconds, (): Message | undefined => {
       const form = this.#slack.modal(this.#user);
       if (form !== undefined && form.id !== formBefore) {
@@ -87,17 +87,20 @@ export class Chat {
       const last = changed.findLast((entry) => !isReceipt(entry) && entry.threadTs === undefined);
       return last && !changed.some(isBusy) ? this.read(origin, last) : undefined;
     });
+    // A dropped connection loses the request that was on its way, and Slack shows that error.
+    if (answer === undefined && outcome === 'operation_timeout' && !isRetry)
+      return this.answerTo(origin, act, pressed, true);
     return answer ?? { origin, state: 'warning', text: noAnswer, buttons: [] };
   }
 
   /** The WebSocket's pings are in real time, so a busy machine can drop it. Slack then tells the user to try again. */
-  async #deliver(act: () => unknown, tries = 3): Promise<void> {
+  async #deliver(act: () => unknown, tries = 3): Promise<string | undefined> {
     await within(answerSeconds, () => this.#slack.connections > 0);
     const outcome = await Promise.try(act).then(
       (seen) => seen?.kind,
       (error) => /dispatch_failed|operation_timeout/.exec(error.message)?.[0] ?? Promise.reject(error),
     );
-    if (outcome === 'dispatch_failed' && tries > 1) await this.#deliver(act, tries - 1);
+    return outcome === 'dispatch_failed' && tries > 1 ? this.#deliver(act, tries - 1) : outcome;
   }
 
   async openHome(): Promise<Message> {

@@ -184,7 +184,7 @@ spec:
             failureThreshold: 6
           resources:
             limits:
-              memory: 256Mi
+              memory: 384Mi
             requests:
               cpu: 25m
               memory: 128Mi

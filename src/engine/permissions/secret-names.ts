@@ -1,5 +1,6 @@
 /** Lists the names by which people call a secret, and the order in which those count. */
 
+import { withoutCluster } from '../../core/names/cluster-prefix.ts';
 import { formatPlainName, locate, noFocus } from '../../core/names/locate.ts';
 import { lowerCase, type ObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
@@ -86,7 +87,7 @@ export function spellNames(nameable: Nameable, wanted: readonly Spelling[]): rea
 export function mayBeCalled({ secret, paths }: Nameable, word: string): boolean {
   return (
     !word.includes('/') ||
-    word.startsWith(locate(noFocus, secret).namespace) ||
+    word.startsWith(withoutCluster(secret.namespace)) ||
     paths().some((path) => word.endsWith(lowerCase(path)))
   );
 }

@@ -39,6 +39,46 @@ export interface PathCandidate {
 /** `files` are the paths of the repository's manifests. Their directories show which names are those of apps. */
 export function learnVaultPaths(readers: readonly PathReader[], files: Iterable<string>): PathConvention {
   const apps = appNames(readers, files);
+  let learned: PathConvention | undefined;
+  const fromAll = (): PathConvention => (learned ??= learnFrom(readers, apps));
+  return {
+    get score() {
+      return fromAll().score;
+    },
+    get pattern() {
+      return fromAll().pattern;
+    },
+    get template() {
+      return fromAll().template;
+    },
+    scoreOf: (template) => fromAll().scoreOf(template),
+    guess: (target) =>
+      (readers.length > maxExamples ? learnFrom(sampleFor(target, readers), apps) : fromAll()).guess(target),
+  };
+}
+
+/** One guess would otherwise take over a second in a cluster with ten thousand secrets. */
+const maxExamples = 1_000;
+
+/** The nearest secrets count most for a guess, so the target's app and namespace each get a share of the sample. */
+function sampleFor(target: Named, readers: readonly PathReader[]): readonly PathReader[] {
+  const [start = ''] = target.name.split('-');
+  const neighbours = readers.filter(({ namespace }) => namespace === target.namespace);
+  const namesakes = neighbours.filter(({ name }) => name.startsWith(start));
+  const sample = new Set([
+    ...spread(namesakes, maxExamples / 4),
+    ...spread(neighbours, maxExamples / 4),
+    ...spread(readers, maxExamples / 2),
+  ]);
+  return readers.filter((each) => sample.has(each));
+}
+
+function spread<T>(items: readonly T[], max: number): readonly T[] {
+  const step = Math.ceil(items.length / max);
+  return items.filter((_, at) => at % step === 0);
+}
+
+function learnFrom(readers: readonly PathReader[], apps: ReadonlySet<string>): PathConvention {
   const partsOf = (each: Named): NameParts => splitName(each, (prefix) => apps.has(prefix));
   const examples = withoutCoincidences(withoutForeignFolders(examplesOf(readers, partsOf)));
   const fallback = [...sharedPrefix(readers), '{namespace}/{name}'].join('/');

@@ -82,7 +82,6 @@ const benchmarks: Readonly<Record<string, () => Promise<readonly Row[]>>> = {
   clusters: () => measureClusters(bundle()),
   idle: () => measureIdle(bundle()),
   cost: () => measureCost(),
-
   'many-keys': () => measureManyKeys(bundle()),
   cli: () => measureCli(bundle()),
   'read-only': () => measureReadOnly(bundle()),

@@ -3,7 +3,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { Received } from '../../../playground/http-stand-in.ts';
 import { plainApps, type Shape, widePaths } from '../../load/bench/cost/shapes.ts';
+import { appName } from '../../load/bench/seed-rotations.ts';
 import { startBotWorld } from '../../support/bot-world.ts';
+import { podUsing } from '../../unit/adapters/other-holders/objects.ts';
 import { ask } from './ask.ts';
 
 async function open(shape: Shape) {
@@ -69,6 +71,27 @@ test('a leak searches for each wave, and after the restarts that it judges', asy
   });
   // One closes the leak, and one allows the deletion.
   expect(Math.min(...searchesBeforeDeletion)).toBeGreaterThanOrEqual(2);
+});
+
+test('a pod that appears after the wave’s plan keeps its path’s leak open, and no other', async () => {
+  const [late, other] = [appName(2), appName(1)];
+  const world = await startBotWorld({
+    ...plainApps(3),
+    record({ method, url }) {
+      if (method !== 'GET' && url.endsWith(`/data/bench/${late}`))
+        world.kubernetes.put({
+          apiVersion: 'v1',
+          kind: 'Pod',
+          metadata: { namespace: 'bench', name: 'stray' },
+          spec: podUsing(`${late}-secret`),
+        });
+    },
+  });
+  onTestFinished(() => world.close());
+  const { text } = await ask(world, '/secret leaked bench --confirm', { deadlineMs: 100_000 });
+  expect(text).toContain(`bench/${late}: Couldn’t verify the new value in Pod bench/stray`);
+  const isDeleted = (app: string) => world.transcript.some(({ url }) => url.endsWith(`/delete/bench/${app}`));
+  expect([isDeleted(late), isDeleted(other)]).toEqual([false, true]);
 });
 
 test('a leak of 30 keys makes the same searches as one of 3', async () => {

@@ -188,8 +188,9 @@ function selectAmong(
   return all.flatMap((secret): readonly SelectedSecret[] => {
     if (!isInScopeCluster(scope, locate(noFocus, secret).cluster)) return [];
     const nameable = nameableOf({ workloads, mount: vault.mount }, secret);
-    const spellings = mayBeCalled(nameable, word) ? scopeSpellings : [];
-    const names = spellNames(nameable, spellings).filter(({ text }) => pattern.test(text));
+    const hasOnlyNames = (secret.staticRoles ?? secret.unsupportedReads) === undefined;
+    if (hasOnlyNames && !mayBeCalled(nameable, word)) return [];
+    const names = spellNames(nameable, scopeSpellings).filter(({ text }) => pattern.test(text));
     const everything = selectWholeSecret(secret);
     if (names.some(({ path }) => path === undefined)) return [everything];
     const paths = [...new Set(names.flatMap(({ path }) => path ?? []))];

@@ -74,7 +74,8 @@ async function cheapestRun(site: Site, route: Route, command: Measured): Promise
     if (cost === undefined || cost.hasFailed) return cost;
     costs.push(cost);
   }
-  return costs.toSorted((a, b) => a.cpuMs - b.cpuMs)[0];
+  const [cheapest] = costs.toSorted((a, b) => a.cpuMs - b.cpuMs);
+  return cheapest && { ...cheapest, privateMb: Math.max(...costs.map(({ privateMb }) => privateMb)) };
 }
 
 async function measureAll(site: Site): Promise<ReadonlyMap<string, Cost>> {
@@ -82,7 +83,9 @@ async function measureAll(site: Site): Promise<ReadonlyMap<string, Cost>> {
   for (const route of Object.keys(routes) as Route[]) {
     for (const each of measured) {
       const cost = await cheapestRun(site, route, each);
-      if (cost !== undefined) costs.set(`${route}: ${each.line}`, cost);
+      if (cost === undefined) continue;
+      costs.set(`${route}: ${each.line}`, cost);
+      console.error(`    ${route}: ${each.line}: ${cell(cost)}${cost.privateMb.toFixed(0)} MB`);
     }
   }
   return costs;
@@ -99,9 +102,8 @@ export async function measureCommands(bundle: string): Promise<readonly Row[]> {
   const sizes = (process.env['BENCH_APPS'] ?? (isQuick() ? '100' : '100,1000,10000')).split(',').map(Number);
   const columns: ReadonlyMap<string, Cost>[] = [];
   for (const apps of sizes) {
-    const costs = await withSite(bundle, unevenApps(apps), measureAll);
-    for (const [name, cost] of costs) console.error(`  ${apps} apps, ${name}: ${cell(cost)}`);
-    columns.push(costs);
+    console.error(`  ${apps} apps`);
+    columns.push(await withSite(bundle, unevenApps(apps), measureAll));
   }
   const rows = [...(columns[0]?.keys() ?? [])].map((name): Row => {
     const costs = columns.map((each) => each.get(name));
@@ -116,14 +118,16 @@ export async function measureCommands(bundle: string): Promise<readonly Row[]> {
     return { ...row, measured: `${cells}${row.measured}×` };
   });
   const heading = sizes.map((apps) => `${apps} apps`.padEnd(22)).join('');
-  const memory = columns.map((each) =>
-    `${Math.max(...[...each].map(([name, cost]) => (name.startsWith('Slack') ? cost.privateMb : 0))).toFixed(0)} MB`.padEnd(
-      22,
-    ),
-  );
   return [
     { what: 'CPU ms / Vault requests / Kubernetes requests', measured: heading },
     ...rows,
-    { what: 'the bot’s highest private memory', measured: memory.join('') },
+    ...Object.keys(routes).map((route) => ({
+      what: `${route}: highest private memory, with the bot’s`,
+      measured: columns.map((each) => `${highestMb(each, route).toFixed(0)} MB`.padEnd(22)).join(''),
+    })),
   ];
+}
+
+function highestMb(costs: ReadonlyMap<string, Cost>, route: string): number {
+  return Math.max(...[...costs].map(([name, { privateMb }]) => (name.startsWith(route) ? privateMb : 0)));
 }

@@ -44,7 +44,7 @@ async function crowdedNamespace(bundle: string): Promise<readonly Row[]> {
   return [
     describe('rotating five of 33 apps in a namespace', few),
     describe('rotating five of 333', many),
-    judge('  CPU time, as a ratio', many.cpuMs / few.cpuMs, 1.3),
+    judge('  CPU time, 333 apps against 33', many.cpuMs / few.cpuMs, 1.3),
   ];
 }
 
@@ -60,7 +60,7 @@ function manyKeys(bundle: string): Promise<readonly Row[]> {
     return [
       describe('a leak of 10 keys', few),
       describe('a leak of 60 keys', many),
-      judge('  requests, as a ratio', (many.vault + many.kubernetes) / (few.vault + few.kubernetes), 1.2),
+      judge('  requests, 60 keys against 10', (many.vault + many.kubernetes) / (few.vault + few.kubernetes), 1.2),
     ];
   });
 }
@@ -111,13 +111,13 @@ async function manyPaths(bundle: string, earlier?: string): Promise<readonly Row
       ? []
       : [
           describe('  with the other release', theirs),
-          judge('  CPU time, as a ratio', ours.cpuMs / theirs.cpuMs, 0.333),
+          judge('  CPU time against that release', ours.cpuMs / theirs.cpuMs, 0.333),
         ]),
     describe(`a leak of ${few} paths`, small),
     {
       ...describe(`a leak of ${many} paths`, large),
       figures: { 'leak of 1,000 paths, s': large.cpuMs / 1000, 'leak of 1,000 paths, MB': large.privateMb },
     },
-    judge('  CPU time for each path, as a ratio', large.cpuMs / many / (small.cpuMs / few), 1.2),
+    judge(`  CPU time for each path, ${many} against ${few}`, large.cpuMs / many / (small.cpuMs / few), 1.2),
   ];
 }

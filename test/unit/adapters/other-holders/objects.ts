@@ -30,9 +30,9 @@ export function annotating(annotations: Record<string, string>) {
 }
 
 /** Searches for the holders of `api-key` in the Secret and the Vault path media/jellyfin. */
-export function search({ adapter }: TestCluster, secret: Partial<SecretLocation> = {}) {
+export function search({ adapter }: TestCluster, secret: Partial<SecretLocation> = {}, own = call()) {
   const secrets = [{ ...name('media/jellyfin'), keys: ['api-key'], ...secret }];
-  return adapter.workloads.otherHolders({ secrets, paths: [VaultPath.parse('media/jellyfin')] }, call());
+  return adapter.workloads.otherHolders({ secrets, paths: [VaultPath.parse('media/jellyfin')] }, own);
 }
 
 export async function namesFound(cluster: TestCluster, secret?: Partial<SecretLocation>) {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { listAt, objectsAt } from '../../../../playground/kubernetes/api/kube-object.ts';
 import { podSource } from '../../../../src/adapters/other-holders/unwatched-pods.ts';
+import { withFreshReads } from '../../../../src/core/async/shared-reads.ts';
 import { systemClock } from '../../../../src/core/clock.ts';
 import { RoleName, VaultMount, VaultPath } from '../../../../src/core/names/names.ts';
 import { reasonSaying } from '../../../support/reasons.ts';
@@ -9,6 +10,14 @@ import { deployment, namesFound, ownedBy, podUsing, search } from './objects.ts'
 
 function clusterWith(...objects: readonly object[]) {
   return startCluster({ objects: [manifest('media/jellyfin'), ...objects] });
+}
+
+/** Returns the result of the second of two searches that share their reads. */
+function searchAgain(cluster: TestCluster) {
+  return withFreshReads({ call: call() }, async (verdict) => {
+    await search(cluster, name('media/sonarr'), verdict.call);
+    return search(cluster, {}, verdict.call);
+  });
 }
 
 function builderOf(apiVersion: string, kind: string) {
@@ -152,6 +161,15 @@ describe('pods', () => {
     },
   );
 
+  test.each([
+    ['metadata', pod('media/odd', podUsing('unrelated'), { ownerReferences: [{ kind: 7 }] })],
+    ['spec', pod('media/odd', { ...uses, volumes: 'none' })],
+  ])('count if their %s can’t be parsed, also in a shared list', async (_part, odd) => {
+    expect(await searchAgain(await clusterWith(odd))).toMatchObject([
+      { kind: 'Pod', name: 'odd', reason: { code: 'resource-unparsable' } },
+    ]);
+  });
+
   test('don’t count if they were created after the Secret got the value', async () => {
     const cluster = await clusterWith(pod('media/bare', uses));
     expect(await namesFound(cluster, { currentSince: Date.now() - 600_000 })).toEqual([]);
@@ -223,6 +241,12 @@ describe('a kind that the bot may not list', () => {
       rules,
     });
   }
+
+  test('is reported to every search that shares the list', async () => {
+    const cluster = await clusterWith();
+    revoke(cluster, 'pods');
+    expect(await searchAgain(cluster)).toMatchObject([{ name: 'Pod objects' }]);
+  });
 
   test('is left out if it is Jobs', async () => {
     const cluster = await clusterWith();

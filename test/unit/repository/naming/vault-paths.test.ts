@@ -55,3 +55,12 @@ test('a pattern is shown with the placeholders that the manual explains', () => 
   expect(describePattern('apps/{stem}')).toBe('apps/{name}, without a suffix such as -secret');
   expect(describePattern('{namespace}/{name}')).toBe('{namespace}/{name}');
 });
+
+test('in a large cluster, a guess learns from a sample that includes the neighbours', () => {
+  const others = Array.from({ length: 3_000 }, (_, at) => `team-${at}/app${at} apps/app${at}`);
+  const convention = learnFrom([others[0], 'b/wiki own/b/wiki', 'b/album own/b/album', ...others.slice(1)]);
+  const guess = convention.guess(named('b/pad'));
+  expect(guess.candidates[0].path).toBe('own/b/pad');
+  expect(guess.overall.total).toBeLessThanOrEqual(1_000);
+  expect(convention.score.total).toBe(3_002);
+});

@@ -60,7 +60,11 @@ function manyKeys(bundle: string): Promise<readonly Row[]> {
     return [
       describe('a leak of 10 keys', few),
       describe('a leak of 60 keys', many),
-      judge('  requests, 60 keys against 10', (many.vault + many.kubernetes) / (few.vault + few.kubernetes), 1.2),
+      judge(
+        '  requests, 60 keys against 10',
+        (many.vault + many.kubernetes) / (few.vault + few.kubernetes),
+        1.2,
+      ),
     ];
   });
 }

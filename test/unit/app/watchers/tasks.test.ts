@@ -56,7 +56,13 @@ async function runNight(checkMember, harness = openHarness()) {
       owner: 'test',
       connections: { productOf: () => undefined },
     } as never,
-    { checkMember, alertmanagers: [], threads: surface, cards: surface, refreshHomes: async () => {} },
+    {
+      slack: { checkMember, checkConnections: async () => {} },
+      alertmanagers: [],
+      threads: surface,
+      cards: surface,
+      refreshHomes: async () => {},
+    },
   );
   onTestFinished(() => watch.close());
   const result = await untilPasses(

@@ -1,5 +1,6 @@
 /** Plans a pull request that adds keys to an existing secret. */
 
+import { findKnownRefusal } from '../../../changes/checks/known-refusals.ts';
 import { assertIssuedKeysEntered } from '../../../changes/checks/path-checks.ts';
 import { writeCommand } from '../../../changes/entry/command.ts';
 import { readMetadataIfAny } from '../../../changes/holders/read-path.ts';
@@ -25,6 +26,7 @@ import { listInProse, plural } from '../../../core/text.ts';
 import { noEffects } from '../../../engine/gate.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
+import { surroundingsOf } from '../../../keys/answer/read.ts';
 import { existingKeyNames, existingKeys } from '../../../keys/selection/existing.ts';
 import { assertNoneHidesNested } from '../../../keys/selection/nested.ts';
 import { keyNamesOf, userProvidedNames, type ValueSource } from '../../../keys/values/sources.ts';
@@ -149,11 +151,10 @@ async function checkExistingKeys(context: ProposalContext, addition: Addition): 
   const kept = (await isRepeatedRequest(context, addition))
     ? keys
     : await findKeptKeys(context, addition, existing);
-  assertNoneExists(
+  await assertNoneExists(
+    context,
+    addition,
     keys.filter((key) => !kept.includes(key)),
-    existing,
-    where,
-    target,
   );
   const [unfit] = await findUnfitValues(context, { path, metadata: await vault.metadata(path, call) }, kept);
   if (unfit === undefined) return kept;
@@ -187,7 +188,6 @@ async function planManifest(
   addition: Addition,
 ): Promise<ManifestChange> {
   const { secret, target, path, sources, existing } = addition;
-  const { vault } = context;
   const gitops = requireProposalServices(context.gitops);
   const [keys, userProvided] = [keyNamesOf(sources), userProvidedNames(sources)];
   const isAwaited = userProvided.length === 0 && awaitsKeys(context, addition);
@@ -203,8 +203,7 @@ async function planManifest(
           existing: await keysRead(context, secret),
         })
       : { files: [], notes: [], object: defined };
-  if (plan.files.length === 0)
-    assertNoneExists(keys, existing, `${vault.mount}/${path}`, formatFullName(context.view, target));
+  if (plan.files.length === 0) await assertNoneExists(context, addition, keys);
   if (plan.files.length === 0 && plan.notes.length > 0) {
     const after = await currentVersionOf(context, path);
     const writes = [{ path, generated: [], entered: keys, how: 'add', isDone: false }] as const;
@@ -279,19 +278,29 @@ function refused({ problem, next }: { readonly problem: string; readonly next: W
   });
 }
 
-function assertNoneExists(
+async function assertNoneExists(
+  context: ProposalContext,
+  addition: Addition,
   keys: readonly KeyName[],
-  existing: readonly KeyName[],
-  where: string,
-  target: string,
-): void {
+): Promise<void> {
+  const { vault, view, call } = context;
+  const { path, existing } = addition;
   const taken = keys.filter((each) => existing.includes(each));
   if (taken.length === 0) return;
+  const target = formatFullName(view, addition.target);
+  const metadata = await vault.metadata(path, call);
+  const known = { ...surroundingsOf(context, path), mount: vault.mount, path, metadata, target, existing };
+  const [first, second] = (['rotate', 'set'] as const)
+    .filter((action) => taken.every((key) => findKnownRefusal({ ...known, key }, action) === undefined))
+    .map((action) => suggest(`secret ${action}`, { target, properties: taken }));
+  const commands = first && (second ? say`${first} or ${second}` : say`${first}`);
   throw errorBeforeChange({
     code: 'manifest-exists',
     activity: `adding to ${target}`,
-    problem: `the ${plural(taken.length, 'key', 'keys')} ${listInProse(taken)} already ${plural(taken.length, 'exists', 'exist')} in ${where}`,
-    next: say`To change the value, run ${suggest('secret rotate', { target, properties: taken })} or ${suggest('secret set', { target, properties: taken })}. Otherwise, choose another name.`,
+    problem: `the ${plural(taken.length, 'key', 'keys')} ${listInProse(taken)} already ${plural(taken.length, 'exists', 'exist')} in ${vault.mount}/${path}`,
+    next: commands
+      ? say`To change the value, run ${commands}. Otherwise, choose another name.`
+      : 'Choose another name.',
     argument: 'properties',
   });
 }

@@ -138,3 +138,20 @@ test('a deleted path is refused before the question where a value comes from', a
     'Wait until the path has its values',
   );
 });
+
+test.each([
+  ['vault-only', ['rotate', 'set']],
+  ['not-secret', ['set']],
+  ['external', ['set']],
+  ['encryption-key', []],
+])('a key that exists, and is %s, can be changed with %j', async (location, commands) => {
+  const harness = openGitHarness();
+  harness.vault.put(
+    'media/jellyfin',
+    { 'api-key': 'old' },
+    { 'chatelaine-locations': `api-key=${location}` },
+  );
+  const text = shownText(await harness.ask('secret new media/jellyfin api-key'));
+  expect(text).toContain('already exists');
+  expect(['rotate', 'set'].filter((each) => text.includes(`/secret ${each} `))).toEqual(commands);
+});

@@ -307,12 +307,12 @@ describe('an age key that is reported after the request', () => {
 
   test('stops the push of a file that was already encrypted', async () => {
     const harness = openGitHarness();
-    const scan = harness.proposals.scan.bind(harness.proposals);
-    let scans = 0;
-    // The second scan is the one under the lock.
-    harness.proposals.scan = async (each) => {
-      if (++scans === 2) await report(harness);
-      return scan(each);
+    const list = harness.leases.list.bind(harness.leases);
+    harness.leases.list = async (selector, each) => {
+      const found = await list(selector, each);
+      // The plan has now read the leaks.
+      if (selector.value === 'leak' && found.length === 0) await report(harness);
+      return found;
     };
     expect(shownText(await harness.ask(create))).toContain('whose age key has leaked');
     expect(harness.gitHost.did.filter((did) => /^(?:commit|open)/.test(did))).toEqual([]);

@@ -5,7 +5,12 @@ import { qualifiedNamespace } from '../../core/names/locate.ts';
 import type { CommandContext } from '../../interfaces/dispatcher/command.ts';
 import { describeGap, prefetchCatalog } from '../../workflows/bootstrap/catalog.ts';
 import { fullNamesOf } from '../../workflows/bootstrap/find.ts';
-import { isFromGit, mayAccess, workloadsOfFile } from '../../workflows/bootstrap/secret.ts';
+import {
+  type BootstrapSecret,
+  isFromGit,
+  mayAccess,
+  workloadsOfFile,
+} from '../../workflows/bootstrap/secret.ts';
 import { bootstrapFacts, summariseFile } from './describe.ts';
 
 export function listBootstrapSecrets(context: CommandContext): ReturnType<StartListing> {
@@ -13,13 +18,19 @@ export function listBootstrapSecrets(context: CommandContext): ReturnType<StartL
   const catalog = prefetchCatalog(context);
   return async (isWanted): Promise<OtherSecrets> => {
     const { secrets, gaps } = await catalog();
+    // A grant is about a namespace, and many files share one.
+    const allowed = new Map<string, boolean>();
+    const mayRead = (each: BootstrapSecret): boolean =>
+      allowed.getOrInsertComputed(`${each.view.focus}:${each.namespace}`, () =>
+        mayAccess(context, 'read', each),
+      );
     const shown = secrets.filter(
       (each) =>
         isFromGit(each) &&
         isWanted(qualifiedNamespace({ cluster: each.view.focus, namespace: each.namespace }), () =>
           fullNamesOf(each),
         ) &&
-        mayAccess(context, 'read', each),
+        mayRead(each),
     );
     return {
       noun: 'bootstrap secret',

@@ -3,9 +3,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gitHostSeed, homelabFiles } from '../../../playground/git-host/seed.ts';
 import { bootstrapFiles } from '../../../playground/git-host/sops-files.ts';
+import { seedHomelab } from '../../../playground/kubernetes/seed.ts';
+import { seedSynthetic } from '../../../playground/kubernetes/seed-synthetic.ts';
+import type { SlackStandIn } from '../../../playground/slack/stand-in.ts';
+import { homelab } from '../../../playground/vault/seed.ts';
 import { ask, askOften } from './ask.ts';
+import { syntheticPaths } from './measure-inventory.ts';
 import { milliseconds, type Row } from './report.ts';
 import { sampleSize } from './sample-size.ts';
+import type { Child } from './start-child.ts';
 import { median } from './statistics.ts';
 import { withBot } from './with-bot.ts';
 
@@ -14,7 +20,7 @@ const warmLists = 30;
 export async function measureSopsFiles(bundle: string): Promise<readonly Row[]> {
   const rows: Row[] = [];
   for (const size of [10, sampleSize(1_000, 100)]) {
-    const { first, complete, coldRequests, warm, warmRequests } = await sampleList(bundle, size);
+    const { first, complete, coldRequests, warm, warmRequests, cpuRatio } = await sampleList(bundle, size);
     rows.push(
       {
         what: `/secret list with ${size} SOPS files, cold`,
@@ -25,6 +31,12 @@ export async function measureSopsFiles(bundle: string): Promise<readonly Row[]> 
         measured: `median ${milliseconds(warm)}; ${warmRequests.toFixed(2)} Git requests a list`,
         target: '≤ 1 request',
         met: warmRequests <= 1,
+      },
+      {
+        what: '  CPU time, relative to as many ExternalSecrets',
+        measured: cpuRatio.toFixed(2),
+        target: '≤ 1.1',
+        met: cpuRatio <= 1.1,
       },
     );
   }
@@ -46,7 +58,7 @@ function sampleList(bundle: string, size: number) {
   const record = ({ server }: { readonly server: string }): void => {
     if (server === 'git-host') requests += 1;
   };
-  return withBot(bundle, { gitSeed: seedWithSopsFiles(size), record }, async ({ slack }) => {
+  return withBot(bundle, { gitSeed: seedWithSopsFiles(size), record }, async ({ slack }, bot) => {
     requests = 0;
     const began = performance.now();
     let answer = await ask(slack, '/secret list');
@@ -61,6 +73,36 @@ function sampleList(bundle: string, size: number) {
     const warm = median(await askOften(slack, '/secret list', warmLists));
     requests = 0;
     for (let round = 0; round < warmLists; round += 1) await ask(slack, '/secret list');
-    return { ...cold, warm, warmRequests: requests / warmLists };
+    const warmRequests = requests / warmLists;
+    return { ...cold, warm, warmRequests, cpuRatio: await compareCpu(bundle, size, { slack, bot }) };
   });
+}
+
+interface Running {
+  readonly slack: SlackStandIn;
+  readonly bot: Child;
+}
+
+/** The two bots take turns, so that other load affects them alike. */
+function compareCpu(bundle: string, size: number, withFiles: Running): Promise<number> {
+  const options = {
+    gitSeed: seedWithSopsFiles(0),
+    seed: { objects: [...seedHomelab().objects, ...seedSynthetic(size).objects] },
+    vaultSeed: [...homelab, ...syntheticPaths(size)],
+  };
+  return withBot(bundle, options, async ({ slack }, bot) => {
+    await askOften(slack, '/secret list', 2 * warmLists);
+    const ratios: number[] = [];
+    for (let round = 0; round < warmLists; round += 1)
+      ratios.push((await cpuOfList(withFiles)) / (await cpuOfList({ slack, bot })));
+    return median(ratios);
+  });
+}
+
+async function cpuOfList({ slack, bot }: Running): Promise<number> {
+  const before = bot.cpuMs();
+  await ask(slack, '/secret list');
+  // The bot still reads Slack's response, and the Git host's.
+  await sleep(25);
+  return bot.cpuMs() - before;
 }

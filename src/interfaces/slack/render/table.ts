@@ -41,16 +41,20 @@ export function renderTable(table: Table, limits: { maxBlock: number; maxTotal: 
 /**
  * Returns the first rows, cleaned, and stops once they certainly exceed `maxTotal`. That keeps a table with ten
  * thousand rows cheap to render. Each cell is measured as at most an equal share of the line, because a column is
- * never narrowed below that.
+ * never narrowed below that. A note has at least a line of its own.
  */
-function rowsThatMayFit({ columns, rows }: Table, maxTotal: number): readonly (readonly string[])[] {
+function rowsThatMayFit(
+  { columns, rows, endsWithNote }: Table,
+  maxTotal: number,
+): readonly (readonly string[])[] {
   const fitting: (readonly string[])[] = [];
   const share = Math.floor(roomFor(columns.length) / columns.length);
   let length = 0;
   for (const row of rows) {
     const cells = row.map(cleanCell);
     fitting.push(cells);
-    for (const cell of cells) length += Math.min(widthOf(cell), share);
+    for (const [index, cell] of cells.entries())
+      length += Math.min(widthOf(cell), endsWithNote && index === cells.length - 1 ? maxWidth : share);
     if (length > maxTotal) break;
   }
   return fitting;

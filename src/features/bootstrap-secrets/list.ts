@@ -20,18 +20,14 @@ export function listBootstrapSecrets(context: CommandContext): ReturnType<StartL
     const { secrets, gaps } = await catalog();
     // A grant is about a namespace, and many files share one.
     const allowed = new Map<string, boolean>();
-    const mayRead = (each: BootstrapSecret): boolean =>
-      allowed.getOrInsertComputed(`${each.view.focus}:${each.namespace}`, () =>
-        mayAccess(context, 'read', each),
-      );
-    const shown = secrets.filter(
-      (each) =>
+    const shown = secrets.filter((each) => {
+      const namespace = qualifiedNamespace({ cluster: each.view.focus, namespace: each.namespace });
+      return (
         isFromGit(each) &&
-        isWanted(qualifiedNamespace({ cluster: each.view.focus, namespace: each.namespace }), () =>
-          fullNamesOf(each),
-        ) &&
-        mayRead(each),
-    );
+        isWanted(namespace, () => fullNamesOf(each)) &&
+        allowed.getOrInsertComputed(namespace, () => mayAccess(context, 'read', each))
+      );
+    });
     return {
       noun: 'bootstrap secret',
       source: 'sops-files',

@@ -5,12 +5,7 @@ import { qualifiedNamespace } from '../../core/names/locate.ts';
 import type { CommandContext } from '../../interfaces/dispatcher/command.ts';
 import { describeGap, prefetchCatalog } from '../../workflows/bootstrap/catalog.ts';
 import { fullNamesOf } from '../../workflows/bootstrap/find.ts';
-import {
-  type BootstrapSecret,
-  isFromGit,
-  mayAccess,
-  workloadsOfFile,
-} from '../../workflows/bootstrap/secret.ts';
+import { isFromGit, mayAccess, workloadsOfFile } from '../../workflows/bootstrap/secret.ts';
 import { bootstrapFacts, summariseFile } from './describe.ts';
 
 export function listBootstrapSecrets(context: CommandContext): ReturnType<StartListing> {

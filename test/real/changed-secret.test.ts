@@ -211,7 +211,7 @@ describe('an existing encrypted file', () => {
     const pushed = await card(/^🟠.*: open the pull request/);
     expect(pushed).toContain('If a value was pushed in plaintext, treat it as leaked');
     const number = await homelab.owner.open(branch, 'Change one');
-    expect(await card(/^🟠.*waiting for approval/)).toContain('treat it as leaked');
+    expect(await card(/^🟠.*don’t merge the pull request/)).toContain('treat it as leaked');
 
     await homelab.reviewer.review(number, 'approve');
     await lookedAgain(number);

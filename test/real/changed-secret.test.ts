@@ -215,7 +215,7 @@ describe('an existing encrypted file', () => {
 
     await homelab.reviewer.review(number, 'approve');
     await lookedAgain(number);
-    expect(await card(/waiting for approval/)).toContain('treat it as leaked');
+    expect(await card(/don’t merge the pull request/)).toContain('treat it as leaked');
 
     await person.type(`sops encrypt --in-place ${path}`);
     await person.type(`echo ${after} | { ${editing}; }`);

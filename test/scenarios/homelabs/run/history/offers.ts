@@ -1,6 +1,7 @@
 /** Finds the steps that a message offers: its buttons, its commands, and what it asks for outside Slack. */
 
 import { commands } from '../../../../../commands/index.ts';
+import { withShownName } from '../../../../../src/core/cards/command-names.ts';
 import { isReadOnly } from '../../../../../src/interfaces/dispatcher/command.ts';
 import { unpackCommand } from '../../../../../src/interfaces/slack/render/button-value.ts';
 import { buttonsOf } from '../../../bot/ask.ts';
@@ -29,9 +30,10 @@ export type Offer =
   | { readonly kind: keyof typeof outside; readonly line: string; readonly argument: string };
 
 function command(text: string, label?: string): Offer {
-  const found = commands.find(({ name }) => `${text} `.startsWith(`${name} `));
+  const shown = withShownName(text);
+  const found = commands.find(({ name }) => `${shown} `.startsWith(`${withShownName(name)} `));
   const isQuery = found === undefined || isReadOnly(found) || text.endsWith('--help');
-  return { kind: 'command', line: text.replace(/^secret /, ''), label, isQuery };
+  return { kind: 'command', line: shown.replace(/^secret /, ''), label, isQuery };
 }
 
 /** A word in capitals is for the person to fill in, and so is the secret after a bare command. */

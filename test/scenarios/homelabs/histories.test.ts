@@ -19,6 +19,8 @@ const found = [
   'flux; wiki (); not in Git; new DB_PORT [held]; status; remove',
   'flux; wiki (); not in Git; new JWT_SECRET DB_PORT [reverted]; new JWT_SECRET DB_PORT [key renamed]',
   'flux; wiki (); without a secret; new JWT_SECRET [key added]; leaked JWT_SECRET',
+  'flux; wiki (); without a secret; new JWT_SECRET; remove [reverted]; new COOKIE_SECRET',
+  'argocd; wiki (); without a secret; new JWT_SECRET; remove [reverted]; leaked JWT_SECRET',
 ];
 
 test('the advice works in a fixed sample of generated histories', async () => {

@@ -93,7 +93,9 @@ export async function assertNoMergeHeld(
   const name = qualifiedTarget(gitops, {}, formatFullName(gitops.view, target));
   for (const { record } of await gitops.proposals.list(call)) {
     const { progress, unapproved, merged } = record;
-    const overlaps = progress.change === 'remove' || keys.some((key) => progress.properties.includes(key));
+    // A new secret only gets its values at a path that is still empty, so any other key would be in its way.
+    const collides = (key: string): boolean => progress.change === 'new' || progress.properties.includes(key);
+    const overlaps = progress.change === 'remove' || keys.some(collides);
     const isHeld = overlaps && unapproved !== undefined && merged === undefined;
     if (!isHeld || qualifiedTarget(gitops, record, progress.target) !== name) continue;
     throw errorBeforeChange({

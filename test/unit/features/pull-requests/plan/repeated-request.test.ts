@@ -155,3 +155,14 @@ test.each([
   expect(text).toContain('already exists');
   expect(['rotate', 'set'].filter((each) => text.includes(`/secret ${each} `))).toEqual(commands);
 });
+
+test('no other key is added to a new secret whose merge waits for an approval', async () => {
+  const harness = openGitHarness();
+  await harness.ask('secret new media/jellyseerr cookie');
+  harness.gitHost.merge(1, 'ada');
+  await harness.follow(async () => (await harness.proposals.list({}))[0].record.unapproved !== undefined);
+  harness.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#cookie']));
+  expect(shownText(await harness.ask('secret new media/jellyseerr session'))).toContain(
+    'pull request #1 was merged, but isn’t approved yet',
+  );
+});

@@ -1,5 +1,6 @@
 /** Measures each command through Slack, the CLI and MCP, in clusters of three sizes. */
 
+import { waitFor } from '../../../../playground/wait-for.ts';
 import { judge, type Row } from '../report.ts';
 import { isQuick } from '../sample-size.ts';
 import { unevenApp, unevenApps } from './shapes.ts';
@@ -78,14 +79,22 @@ async function cheapestRun(site: Site, route: Route, command: Measured): Promise
   return cheapest && { ...cheapest, privateMb: Math.max(...costs.map(({ privateMb }) => privateMb)) };
 }
 
-async function measureAll(site: Site): Promise<ReadonlyMap<string, Cost>> {
+/** The server refuses commands until it has loaded the cluster. */
+function untilMcpAnswers(site: Site): Promise<void> {
+  const answers = async (): Promise<boolean> =>
+    !(await site.mcp('secret_history', { target: unevenApp(0) })).hasFailed;
+  return waitFor(answers, 'the MCP server to load the cluster', 600_000);
+}
+
+async function measureAll(site: Site, apps: number): Promise<ReadonlyMap<string, Cost>> {
   const costs = new Map<string, Cost>();
   for (const route of Object.keys(routes) as Route[]) {
+    if (route === 'MCP') await untilMcpAnswers(site);
     for (const each of measured) {
       const cost = await cheapestRun(site, route, each);
       if (cost === undefined) continue;
       costs.set(`${route}: ${each.line}`, cost);
-      console.error(`    ${route}: ${each.line}: ${cell(cost)}${cost.privateMb.toFixed(0)} MB`);
+      console.error(`  ${apps} apps, ${route}: ${each.line}: ${cell(cost)}${cost.privateMb.toFixed(0)} MB`);
     }
   }
   return costs;
@@ -100,11 +109,10 @@ function cell(cost: Cost | undefined): string {
 /** `BENCH_APPS=100,1000` chooses the sizes. */
 export async function measureCommands(bundle: string): Promise<readonly Row[]> {
   const sizes = (process.env['BENCH_APPS'] ?? (isQuick() ? '100' : '100,1000,10000')).split(',').map(Number);
-  const columns: ReadonlyMap<string, Cost>[] = [];
-  for (const apps of sizes) {
-    console.error(`  ${apps} apps`);
-    columns.push(await withSite(bundle, unevenApps(apps), measureAll));
-  }
+  // They run at the same time, so that other load affects them alike.
+  const columns = await Promise.all(
+    sizes.map((apps) => withSite(bundle, unevenApps(apps), (site) => measureAll(site, apps))),
+  );
   const rows = [...(columns[0]?.keys() ?? [])].map((name): Row => {
     const costs = columns.map((each) => each.get(name));
     const cells = costs.map(cell).join('');

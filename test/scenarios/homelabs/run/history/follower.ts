@@ -100,8 +100,14 @@ export class Follower {
     const before = this.state();
     let first = await act();
     // Another owner's edited pull request holds every first value until the bot has read it.
-    for (let tries = 1; tries < 5 && first.text.includes('Try again in a minute'); tries += 1)
+    // Several may follow one another, so each gets its own tries.
+    const holds: string[] = [];
+    while (first.text.includes('Try again in a minute')) {
+      const pull = /#\d+/.exec(first.text)?.[0] ?? '';
+      holds.push(pull);
+      if (holds.filter((each) => each === pull).length === 5) break;
       first = await passSeconds(20).then(act);
+    }
     // A new private answer sets nothing in motion.
     if (first.entry?.ephemeral !== true || first === step.from?.message) await this.settle();
     const answer = this.reread(first);

@@ -166,3 +166,11 @@ test('no other key is added to a new secret whose merge waits for an approval', 
     'pull request #1 was merged, but isn’t approved yet',
   );
 });
+
+test('there is no question about a key that a template already reads', async () => {
+  const harness = openGitHarness();
+  harness.vault.put('media/jellyfin', { DB_PORT: 'old' });
+  const template = { templateKeys: ['port'], templateInputs: ['DB_PORT'] };
+  harness.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin'], template));
+  expect(shownText(await harness.ask('secret new media/jellyfin DB_PORT'))).toContain('already exists');
+});

@@ -216,6 +216,10 @@ const cases: Readonly<Record<string, object>> = {
     },
   },
   'several clusters and Vaults': severalClusters,
+  'Alertmanager instead of Slack': {
+    slack: { enabled: false },
+    config: { alerts: { alertmanager: { url: 'http://alertmanager.monitoring.svc:9093' } } },
+  },
   'login checks, and an app’s issuer': { worker: { enabled: true, issuers: [app], checks: [gitea] } },
   'snapshots onto a volume of their own': {
     snapshots: {

@@ -26,6 +26,8 @@ export async function sampleClusters(keys: SigningKeys, shape: FleetShape): Prom
     const versions = recordLeases(installation);
     await installation.startBot();
     const run = (line: string): Promise<void> => runOrThrow(installation, line, ada);
+    // A link doesn't write over a later version, and the sample is restored into a Vault that has only the first.
+    const link = await requestLink(installation, 'staging:media/preview api-key');
     await run('/secret rotate media/jellyfin api-key --kind hex --length 40');
     await run('/secret rotate staging:media/preview api-key');
     await run('/secret sync staging:media/jellyfin');
@@ -35,7 +37,6 @@ export async function sampleClusters(keys: SigningKeys, shape: FleetShape): Prom
     await runOrThrow(installation, '/secret new staging:media/wizarr token', robin);
     await mergeAndApply(installation, 3);
     await run('/secret freeze staging:media/radarr --reason staging-is-moving');
-    const link = await requestLink(installation, 'staging:media/preview api-key');
     const records = installation.leases().filter((lease) => hasRecord(lease) && roleOf(lease) !== 'journal');
     await rollBack(installation);
     await run('/secret rotate storage/backups');

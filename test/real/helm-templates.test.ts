@@ -40,7 +40,7 @@ test.each(['{{ index . `a-b` }}', '{{- .a -}} and {{ .b }}', '{{{ .a }}}', '}} {
 );
 
 test('helm template restores 500 generated texts', async () => {
-  const values = fc.sample(bracedText, { seed: 28, numRuns: 500 });
+  const values = await fc.sample(bracedText, { seed: 28, numRuns: 500 });
   const lines = values.map((value) => `  - ${JSON.stringify(value)}\n`).join('');
   expect(await render(escapeForHelm(`kind: Example\nvalues:\n${lines}`))).toEqual({
     kind: 'Example',

@@ -36,9 +36,11 @@ describe('the sops CLI', () => {
   test(`decrypts ${documents} random documents correctly under every kind of rule`, async () => {
     const seed = randomBytes(4).readInt32BE();
     // Use equal numbers of each kind, because comment-based rules would be rare in a random sample.
-    const drawn = selections.flatMap((selection, index) =>
-      fc.sample(casesOf([selection]), { numRuns: documents / selections.length, seed: seed ^ index }),
+    const numRuns = documents / selections.length;
+    const samples = selections.map((selection, index) =>
+      fc.sample(casesOf([selection]), { numRuns, seed: seed ^ index }),
     );
+    const drawn = (await Promise.all(samples)).flat();
     const files: string[] = [];
     for (const [{ text }, shape] of drawn) {
       files.push(await encryptDocument(text, makeRule([key.recipient], shape), surroundings));

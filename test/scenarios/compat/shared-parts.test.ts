@@ -3,8 +3,8 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { expandSample, packSample } from './support/shared-parts.ts';
 
-test('a sample expands to the same JSON, and has each repeated part once', () => {
-  fc.assert(
+test('a sample expands to the same JSON, and has each repeated part once', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.jsonValue(), (first, second) => {
       const long = 'x'.repeat(100);
       const inner = [first, long];

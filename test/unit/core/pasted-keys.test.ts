@@ -60,8 +60,8 @@ const inText = share.chain((text) =>
 );
 
 describe('text that looks like an unseal key', () => {
-  test('is recognised in every form, whatever surrounds it', () => {
-    fc.assert(
+  test('is recognised in every form, whatever surrounds it', async () => {
+    await fc.assert(
       fc.property(inText, (text) => {
         expect(containsUnsealShare(text)).toBe(true);
       }),
@@ -69,9 +69,9 @@ describe('text that looks like an unseal key', () => {
     );
   });
 
-  test('is recognised in any field of any form', () => {
+  test('is recognised in any field of any form', async () => {
     const fields = commands.flatMap(fieldsOf).map(({ key }) => key);
-    fc.assert(
+    await fc.assert(
       fc.property(share, fc.constantFrom(...fields), fc.boolean(), (text, key, many) => {
         const rawArgs = { target: 'media/jellyfin', [key]: many ? ['one', text] : text };
         expect(refusalForPastedKeys(rawArgs)).toEqual(shareRefusal());
@@ -79,9 +79,9 @@ describe('text that looks like an unseal key', () => {
     );
   });
 
-  test('is refused as an argument of any command, and never shown', () => {
+  test('is refused as an argument of any command, and never shown', async () => {
     const harness = openHarness();
-    fc.assert(
+    await fc.assert(
       fc.property(share, fc.constantFrom(...commands), fc.nat(4), (text, command, at) => {
         const words = command.name.split(' ');
         words.splice(at, 0, ...text.split(' '));
@@ -129,9 +129,9 @@ describe('text that looks like an unseal key', () => {
     expect(containsUnsealShare(text)).toBe(false);
   });
 
-  test('but never a valid Kubernetes name, unless it is hex', () => {
+  test('but never a valid Kubernetes name, unless it is hex', async () => {
     const name = fc.stringMatching(/^[a-z][a-z0-9-]{0,61}[g-z]$/);
-    fc.assert(
+    await fc.assert(
       fc.property(name, name, (namespace, each) => {
         fc.pre(!/[0-9a-f-]{64}/.test(`${namespace}/${each}`));
         expect(containsUnsealShare(`${namespace}/${each}`)).toBe(false);
@@ -175,8 +175,8 @@ describe('an age private key', () => {
     .tuple(disguised, fc.constantFrom(...near, ['# public key: age1xyz\n', '\n'], ['key=', '']))
     .map(([text, [before, after]]) => before + text + after);
 
-  test('is recognised in every form, whatever surrounds it', () => {
-    fc.assert(
+  test('is recognised in every form, whatever surrounds it', async () => {
+    await fc.assert(
       fc.property(around, (text) => {
         expect(pastedKeyRefusal(text)).toEqual(ageKeyRefusal());
       }),
@@ -184,11 +184,11 @@ describe('an age private key', () => {
     );
   });
 
-  test('is refused in any command argument or form field, and never shown', () => {
+  test('is refused in any command argument or form field, and never shown', async () => {
     const harness = openHarness();
     const fields = commands.flatMap(fieldsOf).map(({ key }) => key);
     const actor = { id: 'U0ADMIN', name: 'robin', surface: 'slack' } as const;
-    fc.assert(
+    await fc.assert(
       fc.property(
         disguised,
         fc.constantFrom(...commands),

@@ -80,7 +80,7 @@ test.each([
   expect(parseTypedTime(text)).toEqual({ problem: expect.stringContaining(reason) });
 });
 
-test('every spelling of a duration adds up to the same length', () => {
+test('every spelling of a duration adds up to the same length', async () => {
   const unit = fc.constantFrom(
     ...Object.entries({
       m: 60_000,
@@ -99,10 +99,10 @@ test('every spelling of a duration adds up to the same length', () => {
     const ms = all.reduce((sum, [amount, , [, length]]) => sum + amount * length, 0);
     expect(parseTypedDuration(text)).toEqual({ ms });
   });
-  fc.assert(property, { seed: 27, numRuns: 500 });
+  await fc.assert(property, { seed: 27, numRuns: 500 });
 });
 
-test('any text is either refused or a valid time', () => {
+test('any text is either refused or a valid time', async () => {
   const piece = fc.constantFrom(
     '2026',
     '12',
@@ -124,5 +124,5 @@ test('any text is either refused or a valid time', () => {
     const time = parseTypedTime(text);
     expect('problem' in time || !Number.isNaN(new Date(time.resolve(now)).getTime())).toBe(true);
   });
-  fc.assert(property, { seed: 27, numRuns: 2000 });
+  await fc.assert(property, { seed: 27, numRuns: 2000 });
 });

@@ -19,7 +19,7 @@ describe('the weekly time slot', () => {
     expect(weeklySlot(Date.parse(at), berlin)).toBe(slot);
   });
 
-  test('is on the right day, never in the future, and at most a week ago', () => {
+  test('is on the right day, never in the future, and at most a week ago', async () => {
     const zones = fc.constantFrom(
       'UTC',
       'Europe/Berlin',
@@ -28,7 +28,7 @@ describe('the weekly time slot', () => {
       'Pacific/Kiritimati',
     );
     const at = fc.integer({ min: Date.parse('2020-01-01'), max: Date.parse('2040-01-01') });
-    fc.assert(
+    await fc.assert(
       fc.property(
         at,
         fc.constantFrom(...weekdays),

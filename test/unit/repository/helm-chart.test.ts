@@ -24,11 +24,11 @@ test.each(chartCases)('leaves no unescaped expression when it $what', async (eac
   expect(unescapeHelm(inChart)).toEqual({ text: plain, expressions: [] });
 });
 
-test('escaping any text leaves no Helm expression, and can be undone', () => {
+test('escaping any text leaves no Helm expression, and can be undone', async () => {
   const roundTrips = fc.property(bracedText, (text) => {
     expect(unescapeHelm(escapeForHelm(text))).toEqual({ text, expressions: [] });
   });
-  fc.assert(roundTrips, { seed: 28, numRuns: 3_000 });
+  await fc.assert(roundTrips, { seed: 28, numRuns: 3_000 });
 });
 
 test.each([chartFile, 'charts/jellyfin/templates/secrets/es.yaml'])(

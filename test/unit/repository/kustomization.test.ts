@@ -174,8 +174,8 @@ describe('with generated files', () => {
     return lines.join(how.eol) + (how.ends ? how.eol : '');
   });
 
-  test('adding only adds the entry, is idempotent, and is exactly undone by removing', () => {
-    fc.assert(
+  test('adding only adds the entry, is idempotent, and is exactly undone by removing', async () => {
+    await fc.assert(
       fc.property(texts, name, (text, entry) => {
         const before = (parse(text) ?? {}) as { resources?: readonly string[] };
         const listed = before.resources ?? [];

@@ -160,8 +160,8 @@ describe('the blocks of a message', () => {
     expect(element?.action_id).toMatch(/.+/);
   });
 
-  it('accepts or refuses any input without crashing', () => {
-    fc.assert(
+  it('accepts or refuses any input without crashing', async () => {
+    await fc.assert(
       fc.property(
         fc.array(
           fc.oneof(

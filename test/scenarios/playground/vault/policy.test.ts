@@ -39,8 +39,8 @@ describe('a policy', () => {
     expect(() => parsePolicy(hcl)).toThrow(/^policy: /);
   });
 
-  test('without a rule for a path allows nothing', () => {
-    fc.assert(
+  test('without a rule for a path allows nothing', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ unit: anyCharacter }),
         fc.constantFrom('read', 'create', 'update', 'patch', 'delete', 'list'),

@@ -64,8 +64,8 @@ describe('the path that a key reads', () => {
     .filter((each) => VaultPath.safeParse(each).success && !/(?:^|\/)(?:kv|data)(?:\/|$)/.test(each));
   const noise = fc.constantFrom('', '/', './', 'x/../', '//', 'x/y/../../');
 
-  test('is the same however the key is written', () => {
-    fc.assert(
+  test('is the same however the key is written', async () => {
+    await fc.assert(
       fc.property(path, noise, fc.constantFrom('', '/', '/.'), (named, before, after) => {
         for (const key of [`kv/data/${before}${named}${after}`, `kv/${before}${named}${after}`]) {
           expect(normaliseKey(kv, key, 'kv')).toBe(named);
@@ -76,11 +76,11 @@ describe('the path that a key reads', () => {
     );
   });
 
-  test('never leaves the mount, whatever is written', () => {
+  test('never leaves the mount, whatever is written', async () => {
     const hostile = fc.array(fc.oneof(fc.constantFrom('..', '.', '', 'kv', 'data', 'sys', 'v1'), segment), {
       maxLength: 8,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(hostile, fc.constantFrom(kv, bare), (parts, layout) => {
         const found = normaliseKey(layout, parts.join('/'), 'kv');
         expect((found ?? '').split('/')).not.toContain('..');

@@ -5,21 +5,21 @@ import { parseYaml } from '../../../../src/core/formats/yaml.ts';
 
 const read = (text: string) => parseYaml(text).documents[0];
 
-test('reads any document as the library does', () => {
+test('reads any document as the library does', async () => {
   const property = fc.property(fc.jsonValue(), (value) => {
     const text = stringify({ value, alias: value });
     expect(read(text)?.value).toEqual(parse(text));
   });
-  fc.assert(property, { seed: 27, numRuns: 300 });
+  await fc.assert(property, { seed: 27, numRuns: 300 });
 });
 
-test('returns a value or a problem for any text', () => {
+test('returns a value or a problem for any text', async () => {
   const unit = fc.constantFrom('a', ': ', '\n', ' ', '- ', '&a ', '*a', '<<', '[', ']', '{', '}', '---', '!');
   const property = fc.property(fc.string({ unit, maxLength: 20 }), (text) => {
     for (const { value, problem } of parseYaml(text).documents)
       expect(value === undefined).toBe(problem !== undefined);
   });
-  fc.assert(property, { seed: 27, numRuns: 1000 });
+  await fc.assert(property, { seed: 27, numRuns: 1000 });
 });
 
 test('a map’s own keys override merged keys, and earlier sources override later ones', () => {

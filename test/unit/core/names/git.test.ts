@@ -82,8 +82,8 @@ describe('a commit message', () => {
 
   const words = fc.string({ unit: fc.constantFrom('a', 'B', ':', '-', ' ', '\n', '\r', '\u2028', '\u0085') });
 
-  test('can’t have trailers injected through user text', () => {
-    fc.assert(
+  test('can’t have trailers injected through user text', async () => {
+    await fc.assert(
       fc.property(words, words, (subject, reason) => {
         const forged = `${reason}\n\nRequested-by: somebody else`;
         const message = withTrailers(

@@ -29,9 +29,9 @@ const anyText = fc.oneof(
 );
 
 describe('VaultPath', () => {
-  test("an accepted path allows no traversal, can't terminate a URL path, and is unchanged by decoding", () => {
+  test("an accepted path allows no traversal, can't terminate a URL path, and is unchanged by decoding", async () => {
     let accepted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(anyText, (text) => {
         for (const name of [VaultPath, VaultMount]) {
           if (!name.safeParse(text).success) continue;
@@ -70,8 +70,8 @@ describe('VaultPath', () => {
 });
 
 describe('Kubernetes names', () => {
-  test("follow the API server's rules for labels and subdomains", () => {
-    fc.assert(
+  test("follow the API server's rules for labels and subdomains", async () => {
+    await fc.assert(
       fc.property(anyText, (text) => {
         if (Namespace.safeParse(text).success) expect(text).toMatch(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/);
         if (ResourceName.safeParse(text).success)
@@ -106,8 +106,8 @@ describe('Kubernetes names', () => {
 });
 
 describe('quote', () => {
-  test('escapes control, invisible, bidirectional and private characters, and limits the length', () => {
-    fc.assert(
+  test('escapes control, invisible, bidirectional and private characters, and limits the length', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: anyCharacter, maxLength: 200 }), (text) => {
         const quoted = quote(text);
         expect(quoted).not.toMatch(/[\p{Cc}\p{Cf}\p{Co}\p{Cs}\p{Cn}\p{Zl}\p{Zp}]/u);

@@ -254,9 +254,9 @@ describe('matchesPattern', () => {
     expect(matchesPattern(pattern, text)).toBe(matches);
   });
 
-  test('a pattern without a star matches itself and nothing else', () => {
+  test('a pattern without a star matches itself and nothing else', async () => {
     const text = fc.string({ maxLength: 20 }).filter((each) => !each.includes('*'));
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (pattern, other) => {
         expect(matchesPattern(pattern, pattern)).toBe(true);
         expect(matchesPattern(pattern, other)).toBe(pattern === other);

@@ -77,9 +77,9 @@ describe('the scope of a freeze', () => {
   );
   const scopes = fc.array(segment, { minLength: 1, maxLength: 3 }).map((parts) => scope(parts.join('/')));
 
-  test('stops exactly what its pattern matches', () => {
+  test('stops exactly what its pattern matches', async () => {
     const names = fc.array(fc.array(word, { minLength: 1, maxLength: 3 }).map((each) => each.join('/')));
-    fc.assert(
+    await fc.assert(
       fc.property(scopes, names, (each, touched) => {
         const matched = each === everything || touched.some((name) => matchesPattern(each, name));
         expect(blocks(each, touched)).toBe(matched);
@@ -88,12 +88,12 @@ describe('the scope of a freeze', () => {
     );
   });
 
-  test('a grant covers a scope only if it covers every namespace and path in it', () => {
+  test('a grant covers a scope only if it covers every namespace and path in it', async () => {
     const grant = fc.record({
       namespaces: fc.array(fc.oneof(word, fc.constantFrom('*', '**')), { maxLength: 3 }),
       paths: fc.array(fc.oneof(scopes.map(String), fc.constant('**')), { maxLength: 3 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(grant, fc.array(word, { minLength: 2, maxLength: 3 }), (given, parts) => {
         const path = parts.join('/');
         fc.pre(grantCovers(given, scope(path)));

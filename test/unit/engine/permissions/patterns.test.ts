@@ -30,9 +30,9 @@ describe('coversPattern', () => {
     .map((parts) => parts.join(''))
     .filter((text) => !text.includes('***'));
 
-  test('is never true for a broader pattern', () => {
+  test('is never true for a broader pattern', async () => {
     const filling = fc.array(fc.constantFrom('', 'a', 'b', 'ab', 'a/b', '/'), { minLength: 8, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(pattern, pattern, filling, (outer, inner, filled) => {
         fc.pre(coversPattern(outer, inner));
         let at = 0;
@@ -48,8 +48,8 @@ describe('coversPattern', () => {
     );
   });
 
-  test('a pattern covers itself, and ** covers all', () => {
-    fc.assert(
+  test('a pattern covers itself, and ** covers all', async () => {
+    await fc.assert(
       fc.property(pattern, (each) => {
         expect(coversPattern(each, each)).toBe(true);
         expect(coversPattern('**', each)).toBe(true);

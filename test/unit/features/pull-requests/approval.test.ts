@@ -130,8 +130,8 @@ describe('approval by a second person', () => {
   });
   const requester = fc.constantFrom('U1', 'U2', 'U3', 'U4', 'U9');
 
-  test('never comes from the requester, an unknown account, the bot, or a review of another commit', () => {
-    fc.assert(
+  test('never comes from the requester, an unknown account, the bot, or a review of another commit', async () => {
+    await fc.assert(
       fc.property(fc.array(review, { maxLength: 12 }), requester, (reviews, id) => {
         if (judge(reviews, { requester: { id, surface: 'slack' } }).state !== 'success') return;
         const own = people.get(id) ?? [];
@@ -148,8 +148,8 @@ describe('approval by a second person', () => {
     );
   });
 
-  test('is missing again after a new commit, and when all approvals are dismissed', () => {
-    fc.assert(
+  test('is missing again after a new commit, and when all approvals are dismissed', async () => {
+    await fc.assert(
       fc.property(fc.array(review, { maxLength: 12 }), requester, (reviews, id) => {
         const more = { requester: { id, surface: 'slack' } } as const;
         const next = CommitId.parse('c'.repeat(40));
@@ -162,8 +162,8 @@ describe('approval by a second person', () => {
     );
   });
 
-  test("exists if someone else's latest verdict approves, regardless of earlier ones", () => {
-    fc.assert(
+  test("exists if someone else's latest verdict approves, regardless of earlier ones", async () => {
+    await fc.assert(
       fc.property(fc.array(review, { maxLength: 12 }), fc.constantFrom('U1', 'U3', 'U9'), (reviews, id) => {
         const last = approved('ben', head, new Date(40 * 86_400_000).toISOString());
         expect(judge([...reviews, last], { requester: { id, surface: 'slack' } }).state).toBe('success');
@@ -171,9 +171,9 @@ describe('approval by a second person', () => {
     );
   });
 
-  test("does not depend on the order of the host's response", () => {
+  test("does not depend on the order of the host's response", async () => {
     const distinct = fc.uniqueArray(review, { maxLength: 8, selector: ({ at }) => at });
-    fc.assert(
+    await fc.assert(
       fc.property(distinct, (reviews) => {
         expect(judge(reviews.toReversed()).state).toBe(judge(reviews).state);
       }),

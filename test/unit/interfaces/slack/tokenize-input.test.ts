@@ -53,11 +53,11 @@ describe('splitWords', () => {
     expect(splitMarkup('x'.repeat(4001))).toMatchObject({ refusal: { code: 'bad-argument' } });
   });
 
-  test('returns words or a refusal for any text', () => {
+  test('returns words or a refusal for any text', async () => {
     const hostile = fc.string({
       unit: fc.constantFrom(...Array.from('"\'“”‘’\\ —–-=<>&;|@a\u00a0\n\u200b')),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.string({ unit: anyCharacter }), hostile), (text) => {
         const split = splitMarkup(readSlackText(text));
         if ('words' in split) expect(split.words.every((word) => typeof word === 'string')).toBe(true);
@@ -66,13 +66,13 @@ describe('splitWords', () => {
     );
   });
 
-  test('is the inverse of joinWords', () => {
+  test('is the inverse of joinWords', async () => {
     const word = fc.oneof(
       fc.string(),
       fc.string({ unit: anyCharacter, maxLength: 20 }),
       fc.string({ unit: fc.constantFrom(...Array.from('"\'“”‘’\\ —–-=ab\u00a0\n')) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(word, { maxLength: 10 }), (list) => {
         fc.pre(joinWords(list).length <= 4_000);
         expect(words(joinWords(list))).toEqual(list);
@@ -96,8 +96,8 @@ describe('readSlackText', () => {
     expect(readSlackText(text)).toBe(expected);
   });
 
-  test('restores text that Slack escaped', () => {
-    fc.assert(
+  test('restores text that Slack escaped', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: anyCharacter }), (text) => {
         const sent = text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
         expect(readSlackText(sent)).toBe(text);

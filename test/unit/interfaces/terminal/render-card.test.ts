@@ -63,7 +63,7 @@ describe('a card in a terminal', () => {
     ),
   );
 
-  test('untrusted text can’t move the cursor, change colours, add lines or reverse the text direction', () => {
+  test('untrusted text can’t move the cursor, change colours, add lines or reverse the text direction', async () => {
     const card: fc.Arbitrary<Card> = fc.record({
       state: fc.constantFrom('working', 'success', 'warning', 'failure', 'info'),
       title: hostile,
@@ -79,7 +79,7 @@ describe('a card in a terminal', () => {
       links: fc.array(fc.record({ label: hostile, url: hostile }), { minLength: 1, maxLength: 1 }),
       requestId: hostile,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(card, fc.boolean(), (each, colours) => {
         const text = renderCard(each, { colours, width: 80 });
         const codes = text.match(colourCode) ?? [];

@@ -19,7 +19,7 @@ async function valueOf(data: FormData): Promise<string | undefined> {
 
 test('a file keeps its exact bytes', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.string({ minLength: 1, unit: anyCharacter, maxLength: 300 }), async (text) => {
+    fc.property(fc.string({ minLength: 1, unit: anyCharacter, maxLength: 300 }), async (text) => {
       fc.pre(text.trim() !== '');
       const bytes = Buffer.from(text, 'utf8');
       const data = new FormData();
@@ -33,7 +33,7 @@ test('a file keeps its exact bytes', async () => {
 
 test('a single line stays exactly as entered', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.string({ minLength: 1, unit: 'grapheme', maxLength: 200 }), async (text) => {
+    fc.property(fc.string({ minLength: 1, unit: 'grapheme', maxLength: 200 }), async (text) => {
       fc.pre(text.trim() !== '' && !/[\r\n]/.test(text) && text.isWellFormed());
       const data = new FormData();
       data.set('line-0', text);
@@ -59,7 +59,7 @@ test('a malformed body never throws and is never quoted', async () => {
     fc.string({ maxLength: 30 }),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(piece, { maxLength: 25 }), fc.boolean(), async (pieces, begun) => {
+    fc.property(fc.array(piece, { maxLength: 25 }), fc.boolean(), async (pieces, begun) => {
       const body = Buffer.from((begun ? start : '') + pieces.join(''));
       const form = await readForm(body, 'multipart/form-data; boundary=x', 5);
       if (form === undefined) return;

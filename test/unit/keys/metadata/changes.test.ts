@@ -28,9 +28,9 @@ test('keeps the outcome of each version that Vault still lists', () => {
   expect(isHistoryFull(metadata)).toBe(false);
 });
 
-test('stays within Vault’s limits for any reason, and keeps the newest change', () => {
+test('stays within Vault’s limits for any reason, and keeps the newest change', async () => {
   const reason = fc.string({ unit: 'binary', minLength: 1, maxLength: 150, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(reason, { minLength: 1, maxLength: 10 }), (reasons) => {
       const metadata = written(reasons);
       const changes = readChanges(metadata);

@@ -10,8 +10,8 @@ const entries = fc
   .map((pairs) => new Map<string, string>(pairs));
 
 describe('lists in custom_metadata', () => {
-  test('survive a KV v2 merge round trip, leave other entries alone, and respect the length limit', () => {
-    fc.assert(
+  test('survive a KV v2 merge round trip, leave other entries alone, and respect the length limit', async () => {
+    await fc.assert(
       fc.property(entries, entries, (first, second) => {
         const others = { owner: 'media', 'list-of-others': 'x' };
         const once = merge(others, entriesPatch(others, 'list', first));

@@ -65,9 +65,9 @@ describe('reading locations', () => {
 });
 
 describe('writing locations', () => {
-  test('the last answer for each key counts, whatever was stored before', () => {
+  test('the last answer for each key counts, whatever was stored before', async () => {
     const answer = fc.tuple(fc.constantFrom('a', 'b', 'c'), fc.constantFrom(...locations));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(answer, { minLength: 1 }), (answers) => {
         let custom: CustomMetadata = {
           [legacy]: 'a=external,b=in-hsm',

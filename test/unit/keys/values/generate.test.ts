@@ -36,8 +36,8 @@ describe('generate', () => {
     }
   });
 
-  test('generates every allowed length', () => {
-    fc.assert(
+  test('generates every allowed length', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...valueKinds), fc.integer({ min: 1, max: 1024 }), (kind, length) => {
         fc.pre(kind !== 'uuid');
         let recipe: Recipe;

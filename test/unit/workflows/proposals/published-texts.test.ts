@@ -31,14 +31,14 @@ const forms: Record<string, (value: string) => string> = {
   'a YAML scalar in quotes': (value) => `value: '${value.replaceAll("'", "''")}'`,
 };
 
-test.each(Object.entries(forms))('finds any generated value as %s', (_name, form) => {
+test.each(Object.entries(forms))('finds any generated value as %s', async (_name, form) => {
   const recipes = fc.oneof(
     ...alphabets.map((alphabet) => fc.constant(createRecipe({ kind: 'password', alphabet }))),
     fc
       .constantFrom(...valueKinds.filter((kind) => kind !== 'password'))
       .map((kind) => createRecipe({ kind })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(recipes, fc.lorem(), (recipe, around) => {
       let value = '';
       const bytes = (size: number): Uint8Array => randomBytes(size);

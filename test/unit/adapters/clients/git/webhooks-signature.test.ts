@@ -41,14 +41,14 @@ describe.each(['github', 'gitea'] as const)('a webhook delivery from %s', (host)
     expect(verifyDelivery(signed(host, { [header]: prefix + digest }), '', unseen).state).toBe('refused');
   });
 
-  test('is refused with any other signature', () => {
+  test('is refused with any other signature', async () => {
     const right = createHmac('sha256', secret).update(body).digest('hex');
     const digits = fc.string({
       unit: fc.constantFrom(...'0123456789abcdef'.split('')),
       minLength: 64,
       maxLength: 64,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(digits, fc.string()), (given) => {
         fc.pre(given !== right);
         const verdict = verifyDelivery(signed(host, { [header]: prefix + given }), secret, unseen);

@@ -49,8 +49,8 @@ describe('the message of an Event', () => {
     expect({ code: 'sync-failed', ...explainFailure(text) }).toEqual(reasonSaying(says));
   });
 
-  test('is never quoted, because it may repeat a value', () => {
-    fc.assert(
+  test('is never quoted, because it may repeat a value', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ minLength: 12 }),
         fc.constantFrom('permission denied', 'could not apply template', ''),

@@ -429,10 +429,10 @@ describe('an incident', () => {
     expect(findOpenIncident(at(30, unsealed))).toBeUndefined();
   });
 
-  test('is always stored as plain data', () => {
+  test('is always stored as plain data', async () => {
     const letters = fc.stringMatching(/^[ASEUN]{3}$/);
     const steps = fc.array(fc.tuple(fc.integer({ min: 0, max: 3_600_000 }), letters), { maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (all) => {
         let at = start;
         let state = initialSealState;

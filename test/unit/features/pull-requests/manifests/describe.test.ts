@@ -81,8 +81,8 @@ describe('proposal text', () => {
     ]);
   });
 
-  test('any text becomes one line without active Markdown', () => {
-    fc.assert(
+  test('any text becomes one line without active Markdown', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme', maxLength: 400 }), (text) => {
         const line = escapeMarkdown(text);
         expect(line).not.toMatch(/[\n\r\u2028<>]|(?<!\\)[`*_[\]()#!|~]|[@#][A-Za-z0-9]/u);

@@ -24,7 +24,7 @@ const grants = [grant(9, syncPerson.id, ['propose', 'rotate'], ['media'], ['medi
 test.each(['flux', 'argocd'] as const)(
   'random edits with %s write only what is read and allowed',
   async (deployer) => {
-    const property = fc.asyncProperty(edits, async (edit) => {
+    const property = fc.property(edits, async (edit) => {
       const review = await openReview({ deployer, grants, actor: syncPerson });
       const { harness, manifest } = review;
       const { path, existing } = edit;

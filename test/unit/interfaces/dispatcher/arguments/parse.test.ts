@@ -268,8 +268,8 @@ describe('arbitrary arguments', () => {
   );
   const firstTwo = fc.constantFrom(...commands.map(({ name }) => name.split(' ')), [], ['secret'], ['help']);
 
-  test('never throw, and produce one bounded reply without control characters', () => {
-    fc.assert(
+  test('never throw, and produce one bounded reply without control characters', async () => {
+    await fc.assert(
       fc.property(
         firstTwo,
         fc.array(word, { maxLength: 6 }),
@@ -288,7 +288,7 @@ describe('arbitrary arguments', () => {
     );
   });
 
-  test('never throw in form fields either', () => {
+  test('never throw in form fields either', async () => {
     const value = fc.oneof(word, fc.array(word, { maxLength: 3 }), fc.boolean(), fc.double());
     const keys = fc.constantFrom(
       'target',
@@ -300,7 +300,7 @@ describe('arbitrary arguments', () => {
       'constructor',
       'x',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...commands),
         fc.dictionary(keys, value, { maxKeys: 5 }),

@@ -118,7 +118,7 @@ function observe(harness: Harness): () => ReturnType<typeof predicted> {
 test('a dry run predicts exactly the writes, syncs and restarts of the real run, and makes none', async () => {
   const seen = new Set<string>();
   await fc.assert(
-    fc.asyncProperty(scenario, async (each) => {
+    fc.property(scenario, async (each) => {
       const harness = await open(each);
       const line = `secret ${each.words.join(' ')}`;
       const [before, observed] = [changesIn(harness), observe(harness)];

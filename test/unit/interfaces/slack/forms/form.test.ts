@@ -417,7 +417,7 @@ describe('buildForm', () => {
     await expect(`${JSON.stringify(view, null, 2)}\n`).toMatchFileSnapshot('goldens/form.json');
   });
 
-  test('keeps any given values within Slack’s limits', () => {
+  test('keeps any given values within Slack’s limits', async () => {
     const string = fc.oneof(
       fc.string(),
       fc.string({ unit: anyCharacter, maxLength: 90 }),
@@ -429,7 +429,7 @@ describe('buildForm', () => {
       { requiredKeys: [] },
     );
     const problems = fc.dictionary(fc.constantFrom('target', 'kind', 'other'), string);
-    fc.assert(
+    await fc.assert(
       fc.property(rawArgs, problems, (some, wrong) => {
         expect(brokenViewLimits(form(some, wrong))).toEqual([]);
       }),
@@ -442,7 +442,7 @@ describe('buildForm', () => {
   });
 });
 
-test('reads any form state as values that its fields allow', () => {
+test('reads any form state as values that its fields allow', async () => {
   const element = fc.dictionary(
     fc.constantFrom('value', 'selected_option', 'selected_options', 'x'),
     fc.jsonValue(),
@@ -459,7 +459,7 @@ test('reads any form state as values that its fields allow', () => {
     }),
     blocks: fc.array(fc.jsonValue()),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(view, (any) => {
       const read = FormPayload.safeParse(any);
       if (!read.success) return;

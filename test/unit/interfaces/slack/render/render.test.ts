@@ -93,8 +93,8 @@ describe('renderCard', () => {
     await expect(`${JSON.stringify(message, null, 2)}\n`).toMatchFileSnapshot(`goldens/${name}.json`);
   });
 
-  test('keeps any card within Slack’s limits, with no control sequences but ours', () => {
-    fc.assert(
+  test('keeps any card within Slack’s limits, with no control sequences but ours', async () => {
+    await fc.assert(
       fc.property(card, (any) => {
         for (const message of [renderCard(any), renderFallback(any)]) {
           expect(brokenLimits(message)).toEqual([]);

@@ -448,7 +448,7 @@ describe('with generated files', () => {
 
   test('adding only adds the key, is idempotent, and is exactly undone by removing', async () => {
     await fc.assert(
-      fc.asyncProperty(files, key, async ({ text, keys }, fresh) => {
+      fc.property(files, key, async ({ text, keys }, fresh) => {
         fc.pre(!keys.includes(fresh) && typeof parse(fresh) === 'string');
         const after = textIn(await added(text, fresh), file);
         const [before, now] = [parse(text).spec, parse(after).spec];

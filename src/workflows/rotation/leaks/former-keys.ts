@@ -54,7 +54,8 @@ async function guessKeys(
 ): Promise<readonly KeyName[]> {
   const earlier = metadata.versions.findLast(({ state }) => state === 'live');
   const listed = earlier ? dottedNames(await vault.versionKeys(path, earlier.version, call)) : [];
-  const read = metadata.currentVersion > 0 ? keysNamedByReaders(secretSync.readersOf(path), path, listed) : [];
+  const read =
+    metadata.currentVersion > 0 ? keysNamedByReaders(secretSync.readersOf(path), path, listed) : [];
   const named = new Set([...keysWithLocation(metadata), ...read]);
   return [...listed, ...[...named].filter((key) => !includesKey(listed, key))];
 }

@@ -8,7 +8,7 @@ const build = (length: number) => ({
 
 test.each([1, 1_000])('a copy with a list of %i items is equal, and can’t change the state', (length) => {
   const state = build(length);
-  const copy = copyState(state) as typeof state;
+  const copy = copyState(state);
   expect({ ...copy }).toEqual(state);
   for (const item of copy.items) Reflect.set(item.keys, 0, 'token');
   copy.items.pop();
@@ -17,8 +17,8 @@ test.each([1, 1_000])('a copy with a list of %i items is equal, and can’t chan
 });
 
 test('the items of a long list are copied only once, and are frozen at every depth', () => {
-  const first = copyState(build(1_000)) as ReturnType<typeof build>;
-  const second = copyState({ items: first.items.with(1, { keys: [] }) }) as typeof first;
+  const first = copyState(build(1_000));
+  const second = copyState({ items: first.items.with(1, { keys: [] }) });
   expect(second.items[0]).toBe(first.items[0]);
   expect(() => second.items[1]?.keys.push('token')).toThrow(TypeError);
 });

@@ -6,7 +6,7 @@ import { formatRecordText } from '../../../../src/engine/records/text.ts';
 
 function immutableItems(length: number): readonly object[] {
   const items = Array.from({ length }, (_, index) => ({ target: `média/"app-${index}"`, state: 'waiting' }));
-  return copyState({ items })['items'] as object[];
+  return copyState({ items }).items;
 }
 
 const textOf = (content: unknown): string =>

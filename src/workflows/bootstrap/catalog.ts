@@ -126,8 +126,14 @@ interface Cluster {
   readonly gap?: CatalogGap;
 }
 
-function readCluster({ fleet, call }: CatalogSource, view: ViewName, waitMs: number): Promise<Cluster> {
-  const { deployer } = fleet.viewOf(view);
+async function readCluster({ fleet, call }: CatalogSource, view: ViewName, waitMs: number): Promise<Cluster> {
+  const { deployer, cluster } = fleet.viewOf(view);
+  const { focus } = view;
+  // Don't wait for a remote cluster that is known to be unreachable.
+  if (focus !== undefined && focus !== fleet.home && cluster.health().unreachable?.includes(focus)) {
+    const problem = `Chatelaine has no current data from cluster ${focus}`;
+    return { view, deployments: undefined, gap: { source: 'inventory', problem } };
+  }
   return attempt(call, async () => ({
     view,
     deployments: await within(call, waitMs, 'reading the inventory', (each) => deployer.deployments(each)),

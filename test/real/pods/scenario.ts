@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, type TestContext, test } from 'vitest';
 import { openProcesses, type Processes } from '../servers/processes.ts';
 import { complaint } from './app-manifests.ts';
 import { type Apps, openApps } from './apps.ts';
-import type { Chat } from './chat.ts';
+import { alertSeat, type Chat, openChat } from './chat.ts';
 import { type Installation, installBot } from './install-bot.ts';
 import type { TestIssuer } from './issuers/install.ts';
 import { whySkipped } from './why-skipped.ts';
@@ -52,7 +52,8 @@ export function scenario(name: string, play: (scene: Scene) => Promise<void>, na
       expect([complaint, ...(await apps.allValues())].filter((text) => sent.includes(text))).toEqual([]);
       if (process.env['SHOW_CHAT']) console.log(`${name}\n${chat.transcript()}`);
     } catch (error) {
-      console.log(`${name}\n${chat.transcript()}`);
+      // A question after a button in an alert goes to the person who pressed it, and may not name the app.
+      console.log(`${name}\n${chat.transcript()}\n\nAlerts:\n${openChat(bot.slack, alertSeat).transcript()}`);
       throw error;
     } finally {
       await apps.remove();

@@ -87,7 +87,7 @@ export const ChartValues = z.strictObject({
   vaultAudience: text.min(1),
   page: z.strictObject(endpoint),
   webhook: z.strictObject({ host: text, ...endpoint }),
-  slack: z.strictObject({ enabled: z.boolean(), host: text, ...endpoint }),
+  slack: z.strictObject({ enabled: z.boolean().optional(), host: text, ...endpoint }),
   networkPolicy: z.strictObject({
     enabled: z.boolean(),
     from: objects,

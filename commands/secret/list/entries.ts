@@ -12,10 +12,12 @@ import type { WorkItem } from '../../../src/workflows/todo/items.ts';
 import type { WorkKind } from '../../../src/workflows/todo/kinds.ts';
 import type { Overview } from '../../../src/workflows/todo/overview.ts';
 import { joinWork } from '../../../src/workflows/todo/read.ts';
+import type { ListGap } from './others.ts';
 import type { MountSecrets } from './sources.ts';
 
 export interface MountCatalog extends Overview, Pick<MountSecrets, 'context' | 'secrets'> {
   readonly coverage: Coverage;
+  readonly eventGaps: readonly ListGap[];
 }
 
 /** A key's value, or the row of a static role's password. */

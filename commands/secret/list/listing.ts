@@ -34,7 +34,7 @@ import {
   sortBy,
   workOf,
 } from './entries.ts';
-import { type OtherSecrets, startListingOthers } from './others.ts';
+import { type ListGap, type OtherSecrets, startListingOthers } from './others.ts';
 import { type ListSources, listSources } from './sources.ts';
 import { readSyncs, type Syncs } from './syncs.ts';
 
@@ -151,19 +151,19 @@ async function readFromCaches(
   request: ListRequest,
   survey: AppSurvey,
   options: OverviewOptions,
-): Promise<Overview> {
+): Promise<Overview & Pick<MountCatalog, 'eventGaps'>> {
   const source = workSourceOf(context);
-  const gaps: string[] = [];
+  const eventGaps: ListGap[] = [];
   const readFailures = (call: Call): Promise<readonly SyncFailure[]> =>
     attempt(call, () => within(call, briefWaitMs, 'reading Events', source.readFailures)).recover((error) => {
-      gaps.push(`Couldn’t check why syncs fail: ${error.problem}.`);
+      eventGaps.push({ task: 'check why syncs fail', problem: error.problem });
       return [];
     });
   // `--overdue` has a line for each overdue key, whose place depends on its step.
   const defersSteps = request.overdue !== true;
   const overview = await readOverview({ ...source, readFailures, defersSteps }, survey, options);
   // Without a signing key, no record can be read. The command says that once, for all kinds.
-  return { ...overview, gaps: [...(context.noSigningKey === undefined ? overview.gaps : []), ...gaps] };
+  return { ...overview, gaps: context.noSigningKey === undefined ? overview.gaps : [], eventGaps };
 }
 
 export const sortKeys: Readonly<Record<(typeof sortOrders)[number], (entry: Entry) => string | undefined>> = {

@@ -18,12 +18,19 @@ export interface OtherRow {
   describe(): { readonly apps: number | undefined; readonly note: string };
 }
 
+export interface ListGap {
+  /** Completes "Couldn’t …". */
+  readonly task: string;
+  readonly problem: string;
+  /** A gap that every list has is only shown under Details. */
+  readonly isLasting?: boolean | undefined;
+}
+
 export interface OtherSecrets {
   readonly noun: string;
   readonly source: NonNullable<ResultFacts['unlisted']>[number];
   readonly rows: readonly OtherRow[];
-  /** A gap that every list has is only shown under Details. */
-  readonly gaps: readonly { readonly text: string; readonly isLasting?: boolean | undefined }[];
+  readonly gaps: readonly ListGap[];
   readonly legend?: string;
   facts(): ResultFacts;
 }

@@ -3,7 +3,7 @@
 import type { OtherSecrets, StartListing } from '../../../commands/secret/list/others.ts';
 import { qualifiedNamespace } from '../../core/names/locate.ts';
 import type { CommandContext } from '../../interfaces/dispatcher/command.ts';
-import { describeGap, prefetchCatalog } from '../../workflows/bootstrap/catalog.ts';
+import { gapTasks, prefetchCatalog } from '../../workflows/bootstrap/catalog.ts';
 import { fullNamesOf } from '../../workflows/bootstrap/find.ts';
 import { isFromGit, mayAccess, workloadsOfFile } from '../../workflows/bootstrap/secret.ts';
 import { bootstrapFacts, summariseFile } from './describe.ts';
@@ -32,7 +32,7 @@ export function listBootstrapSecrets(context: CommandContext): ReturnType<StartL
         hasProblem: each.problem !== undefined,
         describe: () => ({ apps: workloadsOfFile(fleet, each)?.length, note: summariseFile(each) }),
       })),
-      gaps: gaps.map((gap) => ({ text: describeGap(gap), isLasting: gap.isLasting })),
+      gaps: gaps.map((gap) => ({ ...gap, task: gapTasks[gap.source] })),
       legend: 'For a SOPS file, Age is the time since the file was last encrypted. Its values may be older.',
       facts: () => ({ bootstrapSecrets: shown.map((each) => bootstrapFacts(fleet, each)) }),
     };

@@ -36,7 +36,8 @@ async function readCertificates(
         .map((each) => ({ ...each, view }));
     }).recover(({ code, problem }) => {
       gaps.push({
-        text: `Couldn’t list the certificates: ${problem}.`,
+        task: 'list the certificates',
+        problem,
         isLasting: code === 'kubernetes-denied',
       });
       return [];

@@ -36,8 +36,13 @@ export interface CatalogGap {
   readonly isLasting?: boolean;
 }
 
+export const gapTasks: Readonly<Record<CatalogGap['source'], string>> = {
+  files: 'list every SOPS file',
+  inventory: 'check which SOPS files are deployed',
+};
+
 export function describeGap({ source, problem }: CatalogGap): string {
-  return `Couldn’t ${source === 'files' ? 'list every SOPS file' : 'check which SOPS files are deployed'}: ${problem}.`;
+  return `Couldn’t ${gapTasks[source]}: ${problem}.`;
 }
 
 /** A view would rather be incomplete than late. A command that is about a file waits longer, and so does a script. */

@@ -29,7 +29,7 @@ export function standing(world: BotWorld, name: string): unknown {
 /** Checks that the text is readable: no stack trace, raw library error or placeholder output. */
 export function assertReadable({ text }: Answered): void {
   expect(text).not.toMatch(/\n\s+at |\.[jt]s:\d+|\[object |undefined|NaN|ECONN|Error:/);
-  expect(text.split('\n').length).toBeLessThan(30);
+  expect(text.split('\n').length, text).toBeLessThan(30);
 }
 
 /** Sends the command and expects this text in the reply. */

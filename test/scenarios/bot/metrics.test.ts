@@ -157,6 +157,7 @@ describe('metrics', () => {
         'apply',
         'rotate-many',
         'rotate-role',
+        'replace-file',
         'rotate-user',
         'switch-login',
         'rotate-credential',

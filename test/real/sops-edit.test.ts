@@ -130,27 +130,37 @@ describe('a file is left to a person', () => {
     expect(encrypter.findObstacle(change(text), ['token'], rule())).toBe(obstacle);
   });
 
+  const line = ' 0123 "a" \\n $HOME';
+  const lines = `${line}\n\ntouch ran-in-the-shell\n`;
+  const long = 'x'.repeat(5_000);
+
   test.each([
-    ['stringData', false],
-    ['data', false],
-    ['stringData', true],
-    ['data', true],
-  ])('whose command sets a key under %s, from a file: %s', async (section, isFile) => {
+    ['bash', 'stringData', 'one line', line, line],
+    ['bash', 'data', 'a line and Enter', `${line}\r`, line],
+    ['bash', 'stringData', 'several lines', lines.replaceAll('\n', '\r'), lines],
+    ['bash', 'stringData', 'more than a terminal’s line', long, long],
+    ['bash', 'stringData', 'nothing', '\r', 'T0xE'],
+    ['zsh', 'data', 'several lines', lines.replaceAll('\n', '\r'), lines],
+    ['zsh', 'stringData', 'more than a terminal’s line', long, long],
+  ])('whose command sets a key in %s under %s, from %s', async (shell, section, _what, typed, value) => {
     const { text } = await encryptWithSops(`${head}${section}:\n  token: T0xE\n  other: T0xE\n`);
     await writeFile(join(folder, 'f.sops.yaml'), text);
     const progress = { change: 'edit', target: 'media/app', properties: ['token'], notes: [] };
-    const edit = { base: 'main', url: '', values: [{ key: 'token', section, isFile }], renewsDataKey: true };
-    const { lines } = editCard({ branch: 'b', edit, progress, object: { path: 'f.sops.yaml' } });
-    const script = lines.map(plainText).filter((line) => /^(?:sops|printf) /.test(line));
+    const edit = { base: 'main', url: '', values: [{ key: 'token', section }], renewsDataKey: true };
+    const card = editCard({ branch: 'b', edit, progress, object: { path: 'f.sops.yaml' } });
+    const commands = card.lines.map(plainText).filter((each) => /^(?:sops|printf) /.test(each));
+    // The prompt appears just before the echo is turned off, which only a program could notice.
+    const whenHidden = `(until stty -a </dev/tty | grep -q -- '-icanon.* -echo '; do :; done; echo hidden) &`;
+    await writeFile(join(folder, 'steps'), [whenHidden, ...commands].join('\n'));
     const PATH = `${dirname(await programPath('sops'))}:${process.env['PATH']}`;
-    const running = promisify(execFile)('bash', ['-ec', script.join('\n')], {
+    const running = promisify(execFile)('script', ['-qc', `${shell} steps`, '/dev/null'], {
       cwd: folder,
       env: { PATH, HOME: folder, SOPS_AGE_KEY: key.identity },
     });
-    const value = ` 0123 "a" \\n $HOME${isFile ? '\nsecond line\n' : ''}`;
-    await writeFile(join(folder, 'new value'), value);
-    running.child.stdin.end(`${isFile ? 'new value' : value}\n`);
-    await running;
+    running.child.stdout.on('data', (shown) => {
+      if (shown.includes('hidden')) running.child.stdin.write(`${typed}\u0004`);
+    });
+    expect((await running).stdout).not.toMatch(/0123|xxx|touch/);
     const edited = await readFile(join(folder, 'f.sops.yaml'), 'utf8');
     const read = (name: string) =>
       runSops(folder, key, ['decrypt', '--extract', `["${section}"]["${name}"]`, 'f.sops.yaml']);

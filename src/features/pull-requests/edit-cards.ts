@@ -44,7 +44,7 @@ function editLines(record: EditDetails): readonly Text[] {
     ...(cause === undefined ? [] : [`Chatelaine can’t replace this itself, because ${causes[cause]}.`]),
     'Someone who can decrypt the file must make this change:',
     ...editCommands(record).map((code) => [{ code }]),
-    ...(values === undefined ? [] : [valueAdvice(record.object.path, values)]),
+    ...(values === undefined ? [] : [valueAdvice]),
   ];
 }
 
@@ -65,26 +65,19 @@ function editCommands({ branch, edit, object, progress }: EditDetails): readonly
 type SetValue = NonNullable<ManualEdit['values']>[number];
 
 /**
- * `sops set` takes JSON, in which a bare token is invalid and digits would be a number. Threat: a private key is pasted
- * at the prompt, and the shell runs every line after the first, and keeps it in its history.
+ * `sops set` takes JSON, in which a bare token is invalid and digits would be a number. The prompt reads until Ctrl-D.
+ * Threat: a private key is pasted at a prompt for one line, and the shell runs the other lines, and keeps them in its
+ * history. As on every route, a single line loses its line break, and anything else is stored exactly.
  */
-function setCommand(path: string, { key, section, isFile }: SetValue): string {
-  const encode = section === 'data' ? '@base64' : '.';
-  const set = `sops set --value-stdin ${path} '["${section}"]["${key}"]'`;
-  return isFile
-    ? `printf 'Path of the file with ${key}: '; IFS= read -r F; jq -Rs ${encode} <"$F" | ${set}`
-    : `printf '${key}: '; IFS= read -rs V; printf %s "$V" | jq -Rs ${encode} | ${set}; unset V`;
+function setCommand(path: string, { key, section }: SetValue): string {
+  const read = String.raw`printf 'Paste ${key}, then press Ctrl-D: '; IFS= read -rs -d $'\4' V`;
+  const value = String.raw`if test("\n.") then . else rtrimstr("\n") end | select(. != "")`;
+  const encode = `jq -Rs '${value}${section === 'data' ? ' | @base64' : ''}'`;
+  return `${read}; printf %s "$V" | ${encode} | sops set --value-stdin ${path} '["${section}"]["${key}"]'; unset V`;
 }
 
-function valueAdvice(path: string, values: readonly SetValue[]): Text {
-  if (values.every(({ isFile }) => isFile))
-    return 'Run one line at a time. Enter the path of a file outside the clone, and never the value itself. The value includes the file’s final line break.';
-  return [
-    'Run one line at a time. The prompt keeps the value out of your history, but only takes one line. For a longer value, use ',
-    { code: `sops edit ${path}` },
-    ' instead.',
-  ];
-}
+const valueAdvice =
+  'Run one line at a time, in Bash or Zsh. The prompt hides the value, and keeps it out of your history. Include the final line break of a private key.';
 
 const causes: Readonly<Record<NonNullable<ManualEdit['cause']>, string>> = {
   'other-values': 'the file has other encrypted values',

@@ -29,8 +29,6 @@ export interface ValuePlace {
 export interface SopsValue extends ValuePlace {
   /** A hash of the ciphertext. The same hash means the same value, but another hash doesn't mean another value. */
   readonly digest: string;
-  /** Whether it is longer than most tokens, like a private key. */
-  readonly isLong: boolean;
 }
 
 export interface SopsSecret {
@@ -64,7 +62,7 @@ export function readSopsFile(text: string): SopsFile | DamagedFile {
   if (broken !== undefined)
     return { problem: `the encrypted value on line ${lineAt(broken.node.range?.[0] ?? 0)} is incomplete` };
   const values = leaves.flatMap(({ ciphertext, ...leaf }) =>
-    ciphertext === undefined ? [] : { ...placeOf(leaf), ...describeCiphertext(ciphertext) },
+    ciphertext === undefined ? [] : { ...placeOf(leaf), digest: digestOf(ciphertext) },
   );
   const ofSecrets = values.filter(({ section }) => section !== undefined);
   const groups = metadata.flatMap((each) => [each, ...(each.key_groups ?? [])]);
@@ -142,7 +140,7 @@ function readFlatFile(text: string): SopsFile {
     lastEncrypted: dateOf(pairs.findLast(({ key }) => key === 'lastmodified')?.value),
     recipients: recipientsOf(pairs.flatMap(({ key, value }) => (key.endsWith('_recipient') ? value : []))),
     values: own.flatMap(({ key, value }) =>
-      wholeValue.test(value) ? { ...place(key), ...describeCiphertext(value) } : [],
+      wholeValue.test(value) ? { ...place(key), digest: digestOf(value) } : [],
     ),
     clear: own.filter(({ value }) => !wholeValue.test(value)).map(({ key }) => place(key)),
     secrets: [],
@@ -166,14 +164,8 @@ function recipientsOf(all: readonly string[]): readonly string[] {
   ].map(copyOf);
 }
 
-/** That of a value of about 200 bytes. */
-const longCiphertext = 370;
-
-function describeCiphertext(ciphertext: string): Omit<SopsValue, keyof ValuePlace> {
-  return {
-    digest: createHash('sha256').update(ciphertext).digest('base64url').slice(0, 16),
-    isLong: ciphertext.length > longCiphertext,
-  };
+function digestOf(ciphertext: string): string {
+  return createHash('sha256').update(ciphertext).digest('base64url').slice(0, 16);
 }
 
 function dateOf(text: string | undefined): string | undefined {

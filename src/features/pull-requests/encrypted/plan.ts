@@ -168,14 +168,12 @@ export async function planGuidedEdit(
   };
 }
 
-const namesOfFiles = /^(?:identity|known_hosts|ssh-privatekey)$|\.(?:pem|key|crt|json|ya?ml|toml|conf|env)$/;
-
 /** `sops set` only reaches the first document. Undefined unless it can set every key. */
 function settableValues({ file, keys }: CheckedEdit): ManualEdit['values'] {
   const values = keys.flatMap((key) => {
     const [only, another] = file.values.filter((each) => each.key === key);
     if (only?.section === undefined || only.document > 0 || another) return [];
-    return { key, section: only.section, isFile: only.isLong || namesOfFiles.test(key) || undefined };
+    return { key, section: only.section };
   });
   return values.length > 0 && values.length === keys.length ? values : undefined;
 }

@@ -257,16 +257,6 @@ describe('a change to an existing encrypted file', () => {
     expect(shownText(lastOf(harness))).toContain('two versions of it can’t be combined');
   });
 
-  test.each([
-    ['token', 'x', 'read -rs V'],
-    ['identity', 'x', 'Path of the file with identity'],
-    ['token', 'x'.repeat(220), 'Path of the file with token'],
-  ])('takes %s from a file if it likely has several lines (%#)', async (key, value, expected) => {
-    const harness = await withFile();
-    harness.gitHost.put(file, await encrypted(harness, [key, 'other'], value));
-    expect(shownText(await harness.ask(ask.replace('smtp', key)))).toContain(expected);
-  });
-
   test('keeps its branch after a close, because a person pushed it', async () => {
     const harness = await withFile();
     const branch = await proposed(harness);

@@ -88,14 +88,17 @@ export async function findInterruptedChanges(
 
 const maxButtons = 4;
 
-/** Each button shows the plan of a sync first, which then runs with the grants of the user who pressed it. */
+/**
+ * Undefined if there is nothing to add. Each button shows the plan of a sync first, which then runs with the grants of
+ * the user who pressed it.
+ */
 export async function withInterruptedChanges(
   card: Card,
   outage: PastOutage | undefined,
   mounts: readonly ChangeSource[],
   call: Call,
-): Promise<Card> {
-  if (outage === undefined) return card;
+): Promise<Card | undefined> {
+  if (outage === undefined) return undefined;
   const found = await Promise.all(mounts.map((mount) => mount.interruptedBy(outage, call)));
   const targets = [...new Set(found.flatMap((each) => each.targets))].toSorted();
   const { state, lines = [], actions = [] } = card;
@@ -103,10 +106,9 @@ export async function withInterruptedChanges(
     'Couldn’t check every secret for interrupted changes. To find them, run ',
     botCommand('secret todo'),
   ];
-  const checked = found.every(({ isComplete }) => isComplete)
-    ? card
-    : { ...card, lines: [...lines, unchecked] };
-  if (targets.length === 0) return checked;
+  const isComplete = found.every((each) => each.isComplete);
+  const checked = isComplete ? card : { ...card, lines: [...lines, unchecked] };
+  if (targets.length === 0) return isComplete ? undefined : checked;
   const finish = (target: string): Action => ({
     label: targets.length === 1 ? 'Finish the change' : `Finish ${target}`,
     command: botCommand('secret sync', { target }).with({ plan: 'ask' }),

@@ -28,8 +28,8 @@ export interface PublishOptions<S extends Incidents> {
 
 /** The cards of one kind of incident. */
 export interface IncidentCards<S extends Incidents> {
-  /** Adds facts that must be looked up to a message that is already posted, or returns the same card. Throws only the call's abort reason. */
-  readonly complete?: (card: Card, incident: S['incidents'][number], call: Call) => Promise<Card>;
+  /** Adds facts that must be looked up to a message that is already posted. Undefined if there are none. Throws only the call's abort reason. */
+  readonly complete?: (card: Card, incident: S['incidents'][number], call: Call) => Promise<Card | undefined>;
   /** The incident's message. `at` is in milliseconds since 1970. */
   incident(state: S, incident: S['incidents'][number], at: number): Card;
   /** An entry in its thread. Default: `timelineCard`. */
@@ -112,9 +112,9 @@ export class IncidentPublisher<S extends Incidents> {
     const incident = this.#find(number);
     if (incident?.endedAt === undefined) return;
     const { cards, surface, place } = this.#options;
-    const [basic, call] = [this.#cardOf(incident), { signal, requestId: 'alert' }];
-    const card = (await cards.complete?.(basic, incident, call)) ?? basic;
-    if (card !== basic) {
+    const call = { signal, requestId: 'alert' };
+    const card = await cards.complete?.(this.#cardOf(incident), incident, call);
+    if (card !== undefined) {
       const title = 'An outage is over, but a change may be unfinished';
       await surface.show(place, { ...card, title }, call, this.#nameOf(incident));
     }

@@ -8,7 +8,7 @@ import type { Cluster } from '../../../src/core/ports/cluster.ts';
 import { viewOfMount } from '../../../src/core/ports/fleet.ts';
 import type { OtherExternalSecret, SyncedSecret } from '../../../src/core/ports/secret-sync.ts';
 import { uniqueBy } from '../../../src/core/unique-by.ts';
-import { everything, type FreezeScope } from '../../../src/engine/permissions/freeze-scope.ts';
+import { everything, type FreezeScope, parseScopes } from '../../../src/engine/permissions/freeze-scope.ts';
 import { readingsOf } from '../../../src/engine/permissions/name-readings.ts';
 import { mountViews } from '../../../src/engine/views.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
@@ -19,7 +19,6 @@ import {
   patternOf,
   selectSecrets,
 } from '../../../src/workflows/rotation/batch/selection.ts';
-import { parseScopes } from '../policy/scope.ts';
 
 export interface MountSecrets extends AppScope {
   readonly context: CommandContext;

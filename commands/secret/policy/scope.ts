@@ -12,7 +12,7 @@ import { shownVaultName } from '../../../src/core/ports/fleet.ts';
 import { credentialsPath } from '../../../src/core/ports/vault.ts';
 import type { UnsupportedPath } from '../../../src/core/reasons/unsupported-names.ts';
 import { uniqueBy } from '../../../src/core/unique-by.ts';
-import { FreezeScope, maxScopes } from '../../../src/engine/permissions/freeze-scope.ts';
+import { FreezeScope, maxScopes, parseScopes } from '../../../src/engine/permissions/freeze-scope.ts';
 import type { Permission, Permissions } from '../../../src/engine/permissions/permissions.ts';
 import { unsupportedPathLines } from '../../../src/engine/permissions/unsupported-paths.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
@@ -61,11 +61,6 @@ export interface Scope {
 }
 
 const maxPaths = 500;
-
-/** Splits a list of names or patterns, as `secret rotate` accepts them. Undefined if one is invalid. */
-export function parseScopes(target: string): readonly FreezeScope[] | undefined {
-  return FreezeScope.array().max(maxScopes).safeParse(target.split(',')).data;
-}
 
 /** Throws bad-argument, no-such-secret, limit-reached, and the refusal if nothing in the scope may be changed. */
 export async function readScope(

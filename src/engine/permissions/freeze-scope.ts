@@ -55,6 +55,11 @@ export type Touched = readonly string[] | undefined;
 /** The most names and patterns that one command takes. */
 export const maxScopes = 20;
 
+/** Splits a list of names or patterns. Undefined if one is invalid, or if there are too many. */
+export function parseScopes(list: string): FreezeScope[] | undefined {
+  return FreezeScope.array().max(maxScopes).safeParse(list.split(',')).data;
+}
+
 export const everything = '**' as FreezeScope;
 
 /**

@@ -1,6 +1,5 @@
 /** Decides what the target of `/secret rotate` is: several secrets, a certificate, or one secret. */
 
-import { z } from 'zod';
 import {
   BatchChoices,
   batchChoicesOf,
@@ -15,7 +14,7 @@ import type { Certificate } from '../../core/ports/certificates.ts';
 import type { Stage } from '../../core/ports/fleet.ts';
 import { quoteIfWord } from '../../core/text.ts';
 import type { RequestContext } from '../../engine/operation.ts';
-import { FreezeScope, maxScopes } from '../../engine/permissions/freeze-scope.ts';
+import { maxScopes, parseScopes } from '../../engine/permissions/freeze-scope.ts';
 import { findSecretOrCertificate } from '../../engine/permissions/visible-certificates.ts';
 import type { Secret } from '../../engine/permissions/visible-secrets.ts';
 import type { RotationLocation } from '../../keys/metadata/locations.ts';
@@ -135,12 +134,12 @@ async function rotateAsBatch(
   context: RequestContext,
   { target, properties: keys, reason, location, confirm, before, ...flags }: RotateArguments,
 ): Promise<CommandReply> {
-  const scopes = z.array(FreezeScope).max(maxScopes).safeParse(target.split(','));
+  const scopes = parseScopes(target);
   const unusable = [...keys, ...givenFlags(flags).filter((name) => !(name in BatchChoices.shape))];
-  if (!scopes.success || unusable.length > 0 || (location !== undefined && location !== 'vault-only'))
+  if (scopes === undefined || unusable.length > 0 || (location !== undefined && location !== 'vault-only'))
     throw invalidBatchArguments(target, unusable);
   return previewOrStartBatch(context, {
-    scopes: scopes.data,
+    scopes,
     reason,
     location,
     isLeak: false,

@@ -33,7 +33,7 @@ const needsThird: readonly ((work: Fields) => boolean)[] = [
   // It would continue a delivery whose earlier steps were skipped.
   ({ awaitedKeys }) => awaitedKeys !== undefined,
   // It would approve a file that a leaked age key opens, and report a success without restarting a pod.
-  ({ encrypted, isExposed }) => encrypted !== undefined || isExposed === true,
+  ({ encrypted, exposure }) => encrypted !== undefined || exposure !== undefined,
 ];
 
 export const workFormats = {

@@ -15,7 +15,11 @@ import { dottedNames, readKeysOfVersions } from '../../keys/selection/versions.t
 import { generatedSources, keyNamesOf, userProvidedNames } from '../../keys/values/sources.ts';
 import type { Creation, Guard, GuardContext } from '../../workflows/gate/guard.ts';
 import { approvalComment } from '../../workflows/proposals/approval-wording.ts';
-import type { ProposalProgress, ProposalRecord } from '../../workflows/proposals/proposal.ts';
+import {
+  namePullRequest,
+  type ProposalProgress,
+  type ProposalRecord,
+} from '../../workflows/proposals/proposal.ts';
 import type { ProposalServices } from '../../workflows/proposals/services.ts';
 import { isInMount, mayBeInMount } from '../../workflows/proposals/views.ts';
 import { mayConcernPath } from './rejected-proposals.ts';
@@ -45,7 +49,7 @@ async function assertNotGeneratedLater(
     throw errorBeforeChange({
       code: 'bad-argument',
       activity: 'checking the pull requests',
-      problem: `pull request #${progress.proposal?.number ?? 0} generates ${listInProse(generated)} once ${listInProse(awaited)} ${plural(awaited.length, 'has', 'have')} been entered`,
+      problem: `${namePullRequest(progress)} generates ${listInProse(generated)} once ${listInProse(awaited)} ${plural(awaited.length, 'has', 'have')} been entered`,
       next: say`Enter ${listInProse(awaited)} with ${suggest('secret set', { target: progress.target, properties: awaited })}`,
     });
   }
@@ -155,7 +159,7 @@ async function notApprovedYet(
 ): Promise<ChatelaineError> {
   const refusal = { code: 'not-permitted', activity: 'checking the approval' } as const;
   const held = `the initial value for ${listInProse(keys)} can’t be written until`;
-  const request = `pull request #${proposal?.number ?? 0}`;
+  const request = namePullRequest({ proposal });
   let pull: Proposal | undefined;
   try {
     pull = proposal && (await gitHost?.proposal(proposal.number, call));

@@ -62,11 +62,18 @@ export async function readLeakedAgeKeys(records: RecordStore, call: Call): Promi
   return { recipients: reported.flat(), hasUnknown: reported.some(({ length }) => length === 0) };
 }
 
-/** Says why a new value mustn't be encrypted for these recipients, as a clause. Undefined if it may. */
+/**
+ * Says why a new value mustn't be encrypted for these recipients, as a clause. Undefined if it may. Unknown recipients
+ * may include any leaked one.
+ */
 export function findLeakedRecipient(
   leaked: LeakedAgeKeys,
-  recipients: readonly string[],
+  recipients: readonly string[] | undefined,
 ): string | undefined {
+  if (recipients === undefined)
+    return leaked.hasUnknown || leaked.recipients.length > 0
+      ? 'an age key has leaked, and the file’s recipients can’t be read'
+      : undefined;
   const found = recipients.map(recipientId).find((each) => leaked.recipients.includes(each));
   if (found !== undefined) return `it is encrypted for ${found}, whose age key has leaked`;
   return leaked.hasUnknown && recipients.length > 0
@@ -75,7 +82,11 @@ export function findLeakedRecipient(
 }
 
 /** Throws manifest-refused if anyone with a leaked key could read a new value in this file. */
-export function assertNotLeaked(leaked: LeakedAgeKeys, path: string, recipients: readonly string[]): void {
+export function assertNotLeaked(
+  leaked: LeakedAgeKeys,
+  path: string,
+  recipients: readonly string[] | undefined,
+): void {
   const why = findLeakedRecipient(leaked, recipients);
   if (why === undefined) return;
   throw errorBeforeChange({

@@ -151,6 +151,36 @@ describe('a file with one value', () => {
   });
 });
 
+describe('a new file that a reviewer changes', () => {
+  async function proposed() {
+    const world = await startWorld();
+    await said(world, 'new media/restic password --source password=generate --category bootstrap');
+    const [{ branch, body }] = world.gitHost.pulls();
+    const [path] = /kubernetes[\w/-]+\.sops\.yaml/.exec(body);
+    return { world, branch, path, text: await fileAt(world, path, branch) };
+  }
+
+  test.each([
+    ['is in plaintext', (text) => text.replace(/ENC\[.*?\]/, 'hunter2')],
+    ['has lost its metadata', (text) => text.replace(/^sops:[^]*/m, '')],
+  ])('is held, and isn’t green if it %s', async (_what, change) => {
+    const { world, branch, path, text } = await proposed();
+    await push(world, { [path]: change(text) }, branch);
+    await message(world, /The pushed version of .* is invalid/);
+    await world.gitHost.as('ada').merge(1);
+    expect((await message(world, /damaged or has a value in plaintext/)).state).toBe('warning');
+  });
+
+  test('isn’t taken as safe from a leaked age key if it was moved', async () => {
+    const { world, branch, path, text } = await proposed();
+    await push(world, { [path]: null, [path.replace('.sops.', '-moved.sops.')]: text }, branch);
+    await said(world, 'leaked flux-system/sops-age --confirm');
+    await message(world, /recipients can’t be read/);
+    await world.gitHost.as('ada').merge(1);
+    expect((await message(world, /treat the new value as leaked too/)).state).toBe('warning');
+  });
+});
+
 describe('a file that a person edits', () => {
   const values = { token: 'old', user: 'me' };
 

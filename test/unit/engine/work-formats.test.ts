@@ -17,7 +17,7 @@ test.each([
   ['only kept keys', 1, work('new', ['a'], [])],
   ['an addition with a kept key', 1, work('add', ['a', 'b'], ['recipe'])],
   ['an unfit value', 3, work('add', ['a'], [], { unfit: [{ key: 'a', cause: 'leaked' }] })],
-  ['a new file for a leaked age key', 3, { ...work('new', ['a'], []), isExposed: true }],
+  ['a new file for a leaked age key', 3, { ...work('new', ['a'], []), exposure: 'leaked-key' }],
   ['a change to an encrypted file', 3, { ...work('edit', ['a'], []), encrypted: { recipients: [] } }],
 ])('%s has format %i, in the proposal and in its journals', (_, format, state) => {
   expect([proposalKind.formats.of(state), journals.formats.of({ state })]).toEqual([format, format]);

@@ -42,17 +42,23 @@ function cardOfStatus(state: ApplyState, status: OperationStatus): Card {
   }
   if (status.fault !== undefined) return stoppedCard(state, status.fault);
   if (wasWithdrawn(progress)) return withdrawnCard(progress);
-  if (state.isExposed === true) return exposedCard(progress);
+  if (state.exposure !== undefined) return exposedCard(progress, state.exposure);
   return progress.live?.state === 'done' ? liveCard(state) : notLiveCard(state);
 }
 
-export const exposedWarning = `A leaked age key may open this file, so treat the new value as leaked too. Follow ${ageKeyRunbook}.`;
+type Exposure = NonNullable<ApplyState['exposure']>;
 
-function exposedCard(progress: ProposalProgress): Card {
+export const exposureWarnings: Readonly<Record<Exposure, string>> = {
+  'leaked-key': `A leaked age key may open this file, so treat the new value as leaked too. Follow ${ageKeyRunbook}.`,
+  damaged:
+    'The merged file is missing, damaged or has a value in plaintext. Revert the merge, and treat any such value as leaked.',
+};
+
+function exposedCard(progress: ProposalProgress, exposure: Exposure): Card {
   return proposalCard(progress, {
     state: 'warning',
     title: `${describeProposed(progress)}: merged, but the new value isn’t safe`,
-    lines: [exposedWarning],
+    lines: [exposureWarnings[exposure]],
   });
 }
 

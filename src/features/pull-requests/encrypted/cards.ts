@@ -18,7 +18,7 @@ import type { StepProgress } from '../../../workflows/proposals/proposal.ts';
 import { lacksApproval } from '../../../workflows/proposals/unapproved-merges.ts';
 import {
   delayNotice,
-  exposedWarning,
+  exposureWarnings,
   unapprovedWarning,
   unfinishedTitle,
   withdrawnCard,
@@ -89,7 +89,7 @@ function doubtsOf({ unchanged, isUncompared, isExposed }: MergedFile): readonly 
     ...(isUncompared
       ? ['Chatelaine doesn’t know the earlier file, so it can’t tell whether a value changed.']
       : []),
-    ...(isExposed ? [exposedWarning] : []),
+    ...(isExposed ? [exposureWarnings['leaked-key']] : []),
   ];
 }
 
@@ -106,8 +106,7 @@ function workingContent({ progress, readers, consumers }: ReplaceState): Content
 const endings: Readonly<Record<NonNullable<MergedFile['ending']>, string>> = {
   unchanged:
     'The pull request was merged, but it changed no encrypted value. Nothing was restarted. To replace the value, run the command again.',
-  damaged:
-    'The merged file is missing, damaged or has a value in plaintext. Revert the merge, and treat any such value as leaked.',
+  damaged: exposureWarnings.damaged,
   'age-key': `This file holds an age key. Don’t apply it until you have followed ${ageKeyRunbook}, or Flux can’t decrypt the other files.`,
 };
 

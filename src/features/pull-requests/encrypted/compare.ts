@@ -32,18 +32,9 @@ export async function readFileAt(host: GitHost, path: string, at: CommitId, call
   return text === undefined ? undefined : readSopsFile(text);
 }
 
-/** Empty if the commit has no such file, or a damaged one. */
-export async function readRecipientsAt(
-  host: GitHost,
-  path: string,
-  at: CommitId,
-  call: Call,
-): Promise<readonly string[]> {
-  return recipientsIn(await readFileAt(host, path, at, call));
-}
-
-export function recipientsIn(file: FileAt): readonly string[] {
-  return isWhole(file) ? file.recipients : [];
+/** Undefined if they are unknown, because the file is missing or damaged. */
+export function recipientsIn(file: FileAt): readonly string[] | undefined {
+  return isWhole(file) ? file.recipients : undefined;
 }
 
 /** Says why an edited file may show a value that belongs in ciphertext. Undefined if it shows none. */

@@ -7,7 +7,11 @@ import type { ChatelaineError } from '../../../core/errors.ts';
 import { describeWritesFirst } from '../../../engine/permissions/freeze-scope.ts';
 import { thawCommand, unreadableRemedy } from '../../../workflows/freeze/frozen-error.ts';
 import type { BlockingFreeze } from '../../../workflows/freeze/state.ts';
-import type { ProposalProgress, RevisionSummary } from '../../../workflows/proposals/proposal.ts';
+import {
+  namePullRequest,
+  type ProposalProgress,
+  type RevisionSummary,
+} from '../../../workflows/proposals/proposal.ts';
 import { approverLines, describeProposed, describeUndone, proposalCard } from '../cards.ts';
 import type { UnapprovedEdit } from '../revisions/approval.ts';
 import { describeNeed, replaceLine, unfitLines } from '../unfit-values.ts';
@@ -164,7 +168,7 @@ export function closedCard(
   expired: string | undefined,
   isPersonsBranch = false,
 ): Card {
-  const name = `pull request #${progress.proposal?.number ?? 0}`;
+  const name = namePullRequest(progress);
   const why: Text =
     expired === undefined
       ? `${capitalise(name)} was closed without being merged. Run the command again if you still need this change.`

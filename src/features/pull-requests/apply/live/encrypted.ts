@@ -5,9 +5,13 @@ import { retryWhileUnavailable } from '../../../../core/async/retry.ts';
 import { formatObjectName } from '../../../../core/names/names.ts';
 import type { Applier } from '../../../../core/ports/deployer.ts';
 import { findLeakedRecipient, readLeakedAgeKeys } from '../../../../workflows/bootstrap/age-key.ts';
-import { type ApplyContext, encryptsValues } from '../../../../workflows/proposals/proposal.ts';
+import {
+  type ApplyContext,
+  type ApplyState,
+  encryptsValues,
+} from '../../../../workflows/proposals/proposal.ts';
 import { requireGitHost } from '../../../../workflows/proposals/services.ts';
-import { readRecipientsAt } from '../../encrypted/compare.ts';
+import { findExposure, readFileAt, recipientsIn } from '../../encrypted/compare.ts';
 import { type CheckResult, type LiveCheck, removalCheck } from './check.ts';
 
 export const appliedSecret: LiveCheck = {
@@ -30,21 +34,26 @@ export const encryptedFile: LiveCheck = {
   }),
 };
 
-/** Returns true, and saves that, if a leaked age key opens the merged file. Throws if the leaks can't be read. */
+/** Returns true, and saves why, if the merged file may not protect its values. Throws if the leaks can't be read. */
 export async function checkExposure(context: ApplyContext): Promise<boolean> {
-  const { progress, object, commit, applyMs } = context.state;
+  const { progress, applyMs } = context.state;
   if (!encryptsValues(progress)) return false;
   const call = context.within(applyMs, 'exposure');
-  const why = await retryWhileUnavailable(context.clock, call, async () =>
-    findLeakedRecipient(
-      await readLeakedAgeKeys(context.records, call),
-      await readRecipientsAt(requireGitHost(context), object.path, commit, call),
-    ),
-  );
-  if (why === undefined) return false;
+  const exposure = await retryWhileUnavailable(context.clock, call, () => readExposure(context, call));
+  if (exposure === undefined) return false;
   const live = { state: 'skipped', text: 'not verified' } as const;
-  await context.save({ progress: { ...progress, live }, isExposed: true });
+  await context.save({ progress: { ...progress, live }, exposure });
   return true;
+}
+
+async function readExposure(context: ApplyContext, call: Call): Promise<ApplyState['exposure']> {
+  const { progress, object, commit } = context.state;
+  const file = await readFileAt(requireGitHost(context), object.path, commit, call);
+  // An edited file may have had plaintext values before.
+  const before = progress.change === 'edit' ? file : undefined;
+  if (file !== undefined && findExposure(before, file) !== undefined) return 'damaged';
+  const leaked = await readLeakedAgeKeys(context.records, call);
+  return findLeakedRecipient(leaked, recipientsIn(file)) === undefined ? undefined : 'leaked-key';
 }
 
 /**

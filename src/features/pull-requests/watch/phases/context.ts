@@ -28,7 +28,7 @@ export interface ProposalMemory {
   /** The latest commit at which a person's file was found to be encrypted. */
   encryptedAt?: CommitId;
   /** The age recipients of the pull request's file, at the latest commit that was read. */
-  recipients?: { readonly at: CommitId; readonly all: readonly string[] };
+  recipients?: { readonly at: CommitId; readonly all: readonly string[] | undefined };
   /** Whether a request to the deployer is in progress. */
   isDeploying?: boolean;
   /** Why the ExternalSecret hasn't been applied to the cluster yet. */

@@ -9,7 +9,7 @@ import { findLeakedRecipient, readLeakedAgeKeys } from '../../../../workflows/bo
 import { encryptsValues, type StoredProposal } from '../../../../workflows/proposals/proposal.ts';
 import { showApproval } from '../../approval.ts';
 import { editCard, notPushedCard } from '../../edit-cards.ts';
-import { findExposure, readFileAt, readRecipientsAt } from '../../encrypted/compare.ts';
+import { findExposure, readFileAt, recipientsIn } from '../../encrypted/compare.ts';
 import { waitingCard } from '../waiting-cards.ts';
 import { notifyOnce, type PhaseContext } from './context.ts';
 
@@ -52,8 +52,7 @@ export async function blockIfExposed(context: PhaseContext, { head }: Proposal):
   const { stored, gitHost, messages, call } = context;
   const { record } = stored;
   if (!encryptsValues(record.progress)) return false;
-  const isEdited = record.progress.change === 'edit' && head !== record.commit;
-  const pushed = isEdited ? await findPushedFileProblem(context, head) : undefined;
+  const pushed = head === record.commit ? undefined : await findPushedFileProblem(context, head);
   const problem =
     pushed === undefined
       ? await findLeakProblem(context, await recipientsOf(context, head))
@@ -74,10 +73,13 @@ export async function blockIfExposed(context: PhaseContext, { head }: Proposal):
 async function recipientsOf(
   { stored: { record }, gitHost, memory, call }: PhaseContext,
   head: CommitId,
-): Promise<readonly string[]> {
+): Promise<readonly string[] | undefined> {
   if (memory.recipients?.at !== head)
-    memory.recipients = { at: head, all: await readRecipientsAt(gitHost, record.object.path, head, call) };
-  return [...memory.recipients.all, ...(record.encrypted?.recipients ?? [])];
+    memory.recipients = {
+      at: head,
+      all: recipientsIn(await readFileAt(gitHost, record.object.path, head, call)),
+    };
+  return memory.recipients.all?.concat(record.encrypted?.recipients ?? []);
 }
 
 interface FileProblem {
@@ -89,7 +91,7 @@ interface FileProblem {
 /** An age key may have been reported since the request. */
 async function findLeakProblem(
   { stored, records, call }: PhaseContext,
-  recipients: readonly string[],
+  recipients: readonly string[] | undefined,
 ): Promise<FileProblem | undefined> {
   try {
     const why = findLeakedRecipient(await readLeakedAgeKeys(records, call), recipients);
@@ -129,9 +131,12 @@ async function findPushedFileProblem(
   const {
     object: { path },
     encrypted,
+    progress,
   } = stored.record;
   try {
     const file = await readFileAt(gitHost, path, head, call);
+    // A reviewer may move a new file.
+    if (file === undefined && progress.change === 'new') return undefined;
     if (file === undefined)
       return `${path} is missing from the branch. Restore the file, or close the pull request.`;
     const base = encrypted?.base ?? (await gitHost.head(gitHost.base, call));

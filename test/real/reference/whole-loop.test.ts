@@ -9,7 +9,8 @@ import { restore, sealedNode, snapshots } from './whole-loop/outages.ts';
 import { reloaderContract } from './whole-loop/reloader.ts';
 import { driftCorrection, failedUpgrade, reloader, valuesFrom } from './whole-loop/rotations.ts';
 import { type Loop, startLoop } from './whole-loop/setup.ts';
-import { uninstall, upgrade } from './whole-loop/upgrade.ts';
+import { uninstall } from './whole-loop/uninstall.ts';
+import { upgrade } from './whole-loop/upgrade/upgrade.ts';
 
 const steps = {
   'Flux decrypts the tokens from init, and installs the chart': install,
@@ -23,7 +24,7 @@ const steps = {
   'snapshots are enabled through Git': snapshots,
   'a restore loses no value while Flux manages External Secrets': restore,
   'the recipe uninstalls the bot': uninstall,
-  'the previous release is installed, and upgraded through Git': upgrade,
+  'the previous release is upgraded as the changelog says, and its work goes on': upgrade,
   'a value that fails a Helm upgrade is reported, and is undone': failedUpgrade,
 };
 

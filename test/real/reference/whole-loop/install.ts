@@ -1,7 +1,7 @@
 /** Tests that Flux installs what `init` wrote. */
 
 import { expect } from 'vitest';
-import { parse } from 'yaml';
+import { type Document, parse } from 'yaml';
 import { app } from '../../../../playground/slack/seed.ts';
 import { allOfGit } from '../../gitops-world.ts';
 import { isReady, listPods } from '../../pods/pod.ts';
@@ -49,6 +49,22 @@ export async function pushBot(loop: Loop, release: Release): Promise<void> {
   });
   await push(loop, 'Add Chatelaine');
   await untilRunning(loop, release);
+}
+
+/** Pushes a change to the chart's values. Returns a function that waits until the bot runs with them. */
+export async function pushValues(
+  loop: Loop,
+  message: string,
+  change: (file: Document) => void,
+): Promise<() => Promise<void>> {
+  const release = paths.release('chatelaine');
+  const { lastAttemptedConfigDigest: before } = await untilReady(loop, release);
+  await editYaml(loop, `${botFolder}/helmrelease.yaml`, change);
+  await push(loop, message);
+  return async () => {
+    await untilReady(loop, release, ({ history }) => history[0].configDigest !== before);
+    await untilRunning(loop, loop.releases.current);
+  };
 }
 
 /** Waits until Helm has installed the chart of this release, and only its pods are left. */

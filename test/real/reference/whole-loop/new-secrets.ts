@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import { channels, people } from '../../../../playground/slack/seed.ts';
 import { lineIn } from '../../../support/run-line.ts';
 import { numberIn } from '../../follow-cards.ts';
-import { openChat } from '../../pods/chat.ts';
+import { type Answer, openChat } from '../../pods/chat.ts';
 import { isWaiting, listPods, valueIn } from '../../pods/pod.ts';
 import { until } from '../../servers/until.ts';
 import { chatOf } from '../slack.ts';
@@ -13,21 +13,35 @@ import { appFiles } from './repository.ts';
 import { type Loop, pushApps } from './setup.ts';
 
 export async function pullRequest(loop: Loop): Promise<void> {
-  const { reviewer } = loop.homelab;
   await pushApps(loop, { notes: appFiles('notes', { externalSecret: false }) });
-  await untilWaitingForSecret(loop, 'notes');
-  const answer = await chatOf(loop).send('/secret new apps/notes TOKEN');
+  await mergePullRequest(loop, await openPullRequest(loop, 'notes'));
+}
+
+interface OpenRequest {
+  readonly name: string;
+  readonly number: number;
+  readonly answer: Answer;
+}
+
+/** `name` is a HelmRelease that has no ExternalSecret yet. */
+export async function openPullRequest(loop: Loop, name: string): Promise<OpenRequest> {
+  await untilWaitingForSecret(loop, name);
+  const answer = await chatOf(loop).send(`/secret new apps/${name} TOKEN`);
   const opened = await answer.until('a pull request', ({ text, state }) =>
     state === 'failure' ? expect.fail(text) : text.includes('waiting for approval'),
   );
-  const number = numberIn(opened.text);
+  return { name, number: numberIn(opened.text), answer };
+}
+
+export async function mergePullRequest(loop: Loop, { name, number, answer }: OpenRequest): Promise<void> {
+  const { reviewer } = loop.homelab;
   await reviewer.review(number, 'approve');
   await answer.until('the approval', ({ text }) => text.includes('ready to merge'));
   await until(() => reviewer.merge(number, 'squash').then(() => true), { what: 'the merge', pollMs: 1_000 });
   const { state, text } = await answer.until('a result', (shown) => /^(✅|🟠|🔴)/u.test(shown.text));
   expect(state, text).toBe('success');
-  await untilReady(loop, paths.release('notes', 'apps'));
-  expect(await runningValues(loop, 'notes')).toEqual([await stored(loop, 'notes', 'TOKEN')]);
+  await untilReady(loop, paths.release(name, 'apps'));
+  expect(await runningValues(loop, name)).toEqual([await stored(loop, name, 'TOKEN')]);
 }
 
 export async function firstValues(loop: Loop): Promise<void> {

@@ -7,9 +7,9 @@ import { snapshotValues } from '../installation.ts';
 import { commandIn, readRunbook, unsealAsTold } from '../instructions.ts';
 import { expectGreen, watchAlerts } from '../slack.ts';
 import { findRoles, restart } from '../vault.ts';
-import { paths, reconcile, requestReconcile, untilReady } from './flux.ts';
-import { botFolder, untilRunning } from './install.ts';
-import { editYaml, type Loop, push } from './setup.ts';
+import { paths, reconcile, requestReconcile } from './flux.ts';
+import { pushValues } from './install.ts';
+import type { Loop } from './setup.ts';
 
 const controller = 'deployment/external-secrets -n external-secrets';
 
@@ -23,15 +23,11 @@ export async function sealedNode(loop: Loop): Promise<void> {
 }
 
 export async function snapshots(loop: Loop): Promise<void> {
-  const release = paths.release('chatelaine');
-  const { lastAttemptedConfigDigest: before } = await untilReady(loop, release);
-  await editYaml(loop, `${botFolder}/helmrelease.yaml`, (file) =>
+  const untilApplied = await pushValues(loop, 'Take snapshots', (file) =>
     file.setIn(['spec', 'values', 'snapshots'], snapshotValues(loop)),
   );
-  await push(loop, 'Take snapshots');
   await loop.person.type('chatelaine init vault --yes --answers answers.yaml');
-  await untilReady(loop, release, ({ history }) => history[0].configDigest !== before);
-  await untilRunning(loop, loop.releases.current);
+  await untilApplied();
   await expectGreen(loop, '/vault snapshot');
 }
 

@@ -1,6 +1,6 @@
 /** Builds the release that the test upgrades from. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildBundle } from '../../../load/bench/build-bundle.ts';
@@ -17,6 +17,8 @@ export function buildCommit(commit: string): string {
     });
     execFileSync('tar', ['-x', '-C', checkout], { input });
     symlinkSync(join(repositoryRoot, 'node_modules'), join(checkout, 'node_modules'));
+    // The bundler's settings name the libraries' own dependencies, so they must match the libraries.
+    copyFileSync(join(repositoryRoot, 'scripts/bundle.ts'), join(checkout, 'scripts/bundle.ts'));
     return buildBundle(checkout);
   } finally {
     rmSync(checkout, { recursive: true });

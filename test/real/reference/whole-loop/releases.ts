@@ -8,7 +8,7 @@ import type { Gitea } from '../../servers/gitea.ts';
 import type { Platform } from '../platform.ts';
 
 /** The commit of the release that the test upgrades from. */
-export const previousCommit = '3f891474';
+export const previousCommit = 'd230efe7f';
 
 /** The answers to `init` that select a release. */
 export interface Release {

@@ -1,13 +1,11 @@
-/** Tests docs/upgrading.md: uninstalling the bot, and upgrading the previous release through Git. */
+/** Tests the recipe for uninstalling the bot in docs/upgrading.md. */
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { until } from '../../servers/until.ts';
-import { ask, expectGreenRotation } from '../slack.ts';
-import { botFolder, expectHealthy, pushBot, untilRunning } from './install.ts';
 import { appsFolder } from './repository.ts';
-import { editYaml, type Loop, push, writeAnswers } from './setup.ts';
+import { type Loop, push } from './setup.ts';
 
 /** The kinds of objects that would outlive the bot's namespace. */
 const clusterKinds =
@@ -47,28 +45,4 @@ export async function uninstall(loop: Loop): Promise<void> {
     (await person.type(`kubectl get secret web -n apps -o jsonpath='{.data.TOKEN}'`)) ===
     btoa('after-the-bot');
   await until(isSynced, { what: 'a sync without the bot', pollMs: 1_000 });
-}
-
-/** The bot must not be installed. */
-export async function upgrade(loop: Loop): Promise<void> {
-  const { person, web } = loop;
-  const { previous, current } = loop.releases;
-  await writeAnswers(loop, previous);
-  await person.type(`'${process.execPath}' '${loop.previousProgram}' init --yes --answers answers.yaml`);
-  await pushBot(loop, previous);
-  await expectGreenRotation(loop);
-  const [rotation] =
-    /v\d+: \S+, @ada rotated.*?\)/.exec(await ask(loop, `/secret history ${web.id}`)) ?? expect.fail();
-
-  await editYaml(loop, `${botFolder}/gitrepository.yaml`, (file) =>
-    file.setIn(['spec', 'ref', 'commit'], current.chartRevision),
-  );
-  await editYaml(loop, `${botFolder}/helmrelease.yaml`, (file) =>
-    file.setIn(['spec', 'values', 'image', 'tag'], current.image.split(':').at(-1)),
-  );
-  await push(loop, 'Upgrade Chatelaine');
-  await untilRunning(loop, current);
-  await expectHealthy(loop);
-  expect(await ask(loop, `/secret history ${web.id}`)).toContain(rotation);
-  await expectGreenRotation(loop);
 }

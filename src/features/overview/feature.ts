@@ -19,6 +19,7 @@ function reminders({ channel, mounts, signals, ...context }: TaskContext): reado
       ...context,
       ...channel,
       ...mount,
+      gitops: context.gitops?.inView(mount.view),
       role: unlessQuiet(context),
       // A reminder that an outage has delayed would otherwise list every sync that is about to recover.
       async readFailures(call) {

@@ -19,7 +19,10 @@ import {
   type MountTaskOptions,
   mountTaskTimeoutMs,
 } from '../../../workflows/todo/task-options.ts';
+import { markWithheld, type WithheldContext } from '../../../workflows/todo/withheld.ts';
 import { expiryWarningCard, type ReminderFacts, reminderCard, withGaps } from './cards.ts';
+
+type ReminderOptions = MountTaskOptions & Pick<WithheldContext, 'gitops'>;
 
 /**
  * Posts one message a week that lists the open work, if there is any. Only the leader posts. It first claims
@@ -27,7 +30,7 @@ import { expiryWarningCard, type ReminderFacts, reminderCard, withGaps } from '.
  * week's list is lost, and the next list includes everything again. A new installation waits for its first weekly
  * slot.
  */
-export function remindOfOpenWork(options: MountTaskOptions): Loop {
+export function remindOfOpenWork(options: ReminderOptions): Loop {
   return everyWhileLeading(options, {
     name: 'rotation reminders',
     everyMs: options.checkIntervalMs ?? defaultCheckIntervalMs,
@@ -64,7 +67,7 @@ interface Reminder {
   readonly cardOf: (items: readonly WorkItem[], facts: ReminderFacts) => Card | undefined;
 }
 
-async function remindOnce(options: MountTaskOptions, reminder: Reminder, call: Call): Promise<void> {
+async function remindOnce(options: ReminderOptions, reminder: Reminder, call: Call): Promise<void> {
   const { slot, instance } = reminder;
   const reminders = options.records.of({ ...lastReminder, instance });
   const last = await reminders.get(call);
@@ -78,7 +81,7 @@ async function remindOnce(options: MountTaskOptions, reminder: Reminder, call: C
 const releaseTimeoutMs = 2_000;
 
 async function post(
-  options: MountTaskOptions,
+  options: ReminderOptions,
   last: StoredRecord<string | undefined>,
   { slot, instance, cardOf }: Reminder,
   call: Call,
@@ -91,6 +94,7 @@ async function post(
   const { records, metadataCache, clock } = options;
   await updateLeakedPaths({ records, leakedPaths: metadataCache.leakedPaths }, open, { ...options, call });
   await forgetDeliveredWrites(records, catalog, call);
+  const items = await markWithheld({ gitops: options.gitops, call }, open);
   const frozen = await options.freezes.readRecent();
   const freezeOf: ReminderFacts['freezeOf'] = (item) =>
     findBlockingFreeze(frozen, () => touchedBy(item), options.fleet.clusters);
@@ -98,7 +102,7 @@ async function post(
   // The result is undefined if another bot pod claimed the slot first.
   const claimed = await reminders.change(last, slot, call);
   const { record: lastSlot = '' } = last;
-  const card = cardOf(open, { now: clock.now(), slot, lastSlot, hasGaps: gaps.length > 0, freezeOf });
+  const card = cardOf(items, { now: clock.now(), slot, lastSlot, hasGaps: gaps.length > 0, freezeOf });
   if (claimed === undefined || card === undefined) return;
   try {
     await options.surface.show(

@@ -45,8 +45,9 @@ function openWeek(custom: Record<string, string> = { 'chatelaine-every': '*=30d'
   const slack = { down: false, hangs: false, asked: 0 };
   const stop = new AbortController();
   const checks = { count: 0 };
-  const start = (role: 'leader' | 'follower' = 'leader'): Promise<void> =>
+  const start = (role: 'leader' | 'follower' = 'leader', gitops?: object): Promise<void> =>
     remindOfOpenWork({
+      gitops,
       todoSources: [],
       metadataCache: new MetadataCache({ vault, clock, records: recordsIn(abortable(leases), { clock }) }),
       cluster,
@@ -100,6 +101,27 @@ describe('the weekly list', () => {
     week.stop();
     await loop;
     expect(JSON.stringify(week.posted)).toContain('removed the encryption key N8N_ENCRYPTION_KEY');
+  });
+
+  test.each([
+    ['api-key', []],
+    ['other', ['Rotate media/jellyfin']],
+  ])('offers to replace a leaked key unless a pull request will write it (%s)', async (name, steps) => {
+    const week = openWeek({
+      'chatelaine-locations': 'api-key=vault-only',
+      'chatelaine-values': 'api-key=1-7|leaked:2026-11-01T00:00:00.000Z',
+    });
+    const record = { path: 'media/jellyfin', sources: [{ by: 'hand', name }] };
+    const view = { vault: 'vault', mount: 'kv' };
+    const fleet = { main: view, mounts: [view], clusters: [] };
+    const loop = week.start('leader', { view, fleet, proposals: { list: async () => [{ record }] } });
+    await until('the week to be known', () => week.slot() !== undefined);
+    week.week.now = monday;
+    await until('it is posted', () => week.posted.length > 0);
+    week.stop();
+    await loop;
+    expect(JSON.stringify(week.posted)).toMatch(/api-key.*leaked|leaked.*api-key/);
+    expect(week.posted[0].actions.slice(0, -1).map(({ label }) => label)).toEqual(steps);
   });
 
   test('is posted once, however many pods there are, and again a week later', async () => {
@@ -185,7 +207,10 @@ describe('the weekly list', () => {
 });
 
 test('an expiry is announced 30, 7 and 1 days ahead and on its date, or on the next day that the bot runs', async () => {
-  const week = openWeek({ 'chatelaine-values': 'api-key=1-7|expires:2026-12-31' });
+  const week = openWeek({
+    'chatelaine-locations': 'api-key=vault-only',
+    'chatelaine-values': 'api-key=1-7|expires:2026-12-31',
+  });
   const loops = [week.start(), week.start()];
   for (const day of ['11-20', '11-30', '12-01', '12-02', '12-23', '12-25', '12-29', '12-30', '12-31']) {
     week.week.now = Date.parse(`2026-${day}T12:00:00Z`);

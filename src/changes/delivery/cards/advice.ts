@@ -23,7 +23,12 @@ import { blockingPodLines } from './pods.ts';
 import { partitionByAction } from './workloads.ts';
 
 /** Lists what the user can do next. It doesn't explain the problems, because the card's list of steps already does. */
-export function adviceLines(state: DeliveryState, target: string, isFrozen = false): readonly Text[] {
+export function adviceLines(
+  state: DeliveryState,
+  target: string,
+  isFrozen = false,
+  insteadOfSync?: Text,
+): readonly Text[] {
   const { restarted, reconciled } = partitionByAction(state.consumers);
   const notReady = restarted.some(isUnready);
   const isLeftOutdated = (each: ConsumerProgress): boolean =>
@@ -47,7 +52,7 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
     ...retestLines(state, target),
     ...(shouldSync(state)
       ? [
-          [
+          insteadOfSync ?? [
             whenToSync(state, isFrozen),
             botCommand('secret sync', { target: withoutCluster(target) }),
             isHeldByBudget(state) ? '.' : ' to finish the update.',

@@ -87,6 +87,8 @@ interface IncompleteWording {
   readonly stoppedTitle?: string;
   /** The title for ExternalSecrets that haven't synced, if Vault needn't have a newer value than they do. */
   readonly unsyncedTitle?: (names: string) => string;
+  /** Takes the place of the sync button, and of the advice to sync, if a sync would only fail again. */
+  readonly insteadOfSync?: { readonly line: Text; readonly action: Action } | undefined;
   /** Extra lines and buttons, shown after the advice and the sync button. */
   readonly lines?: readonly Text[];
   readonly actions?: readonly Action[];
@@ -248,7 +250,7 @@ function concludeIncomplete(
       ...explanation,
       ...(problem.isAboutOthers === true ? [] : reasonsOf(openOthers(state))),
       ...remedies.lines,
-      ...adviceLines(state, target, isFrozen),
+      ...adviceLines(state, target, isFrozen, incomplete.insteadOfSync?.line),
       ...lines,
     ],
     actions: [...remedies.actions, ...ownValueActions(openOthers(state)), ...actions],
@@ -265,26 +267,26 @@ function titleOf(target: string, problem: DeliveryProblem, { unsyncedTitle }: In
 /** After a bad write outside the bot, a sync would only repeat the failure, and the previous version may be bad too. */
 function remediesFor(
   state: TargetedDelivery,
-  { rollBack }: IncompleteWording,
+  incomplete: IncompleteWording,
   isFrozen: boolean,
 ): Required<Pick<Card, 'lines' | 'actions'>> & Pick<Card, 'undo'> {
   const { target, wayBack } = state;
   if (wayBack !== undefined && hasFailure(state))
     return { lines: [describeWayBack(target, wayBack)], actions: wayBackActions(target, wayBack) };
-  return usualRemedies(state, rollBack, isFrozen);
+  return usualRemedies(state, incomplete, isFrozen);
 }
 
 /** A sync finishes a delivery that got stuck, but doesn't help an app that rejects the value. */
 function usualRemedies(
   state: TargetedDelivery,
-  rollBack: IncompleteWording['rollBack'],
+  { rollBack, insteadOfSync }: IncompleteWording,
   isFrozen: boolean,
 ): ReturnType<typeof remediesFor> {
-  const enter = enterAction(state, state.target);
+  const repair = enterAction(state, state.target) ?? insteadOfSync?.action;
   // An ExternalSecret that was failing before needs a repair first.
   const wasFailing =
     state.readers.every(({ reason }) => reason?.code === 'still-failing') && state.readers.length > 0;
-  const sync = [enter ?? (canSync(state) && !wasFailing ? syncAction(state.target, isFrozen) : [])].flat();
+  const sync = [repair ?? (canSync(state) && !wasFailing ? syncAction(state.target, isFrozen) : [])].flat();
   if (rollBack === undefined || !hasFailure(state) || isUndoFutile(state))
     return { lines: [], actions: sync };
   if (!isValueSuspect(state)) return { lines: [], actions: [...sync, rollBack] };

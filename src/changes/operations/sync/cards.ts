@@ -4,6 +4,7 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import { type Card, formatMarkup, sentence } from '../../../core/cards/card.ts';
 import { adviceLine } from '../../../core/cards/error-card.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
+import type { SyncFailureCause } from '../../../core/reasons/sync-failures.ts';
 import { count, nameOrCount, plural } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
 import { adviceLines, syncAction } from '../../delivery/cards/advice.ts';
@@ -38,6 +39,7 @@ export function syncCard(fullState: SyncState, status: OperationStatus): Card {
     incomplete: {
       explain: (reason) => reason,
       unsyncedTitle: (names) => `Couldn’t sync ${names}`,
+      insteadOfSync: findCause(state),
       ...restartBesideProblem(state, canSee),
     },
     unverified:
@@ -58,6 +60,23 @@ export function syncCard(fullState: SyncState, status: OperationStatus): Card {
   if (left.length === 0 && deletion === undefined) return card;
   const repeated = card.title === deletion ? `${deletion}.` : undefined;
   return { ...card, lines: [...(card.lines ?? []), ...left].filter((line) => line !== repeated) };
+}
+
+const vagueCauses: readonly SyncFailureCause[] = ['key-missing', 'path-missing', 'read-failed'];
+
+/** External Secrets doesn't say which key is missing, but `status` compares the manifest with Vault. */
+function findCause({ target, readers }: SyncState): DeliveryWording['incomplete']['insteadOfSync'] {
+  const mayLackKey = readers.some(
+    ({ reason }) =>
+      reason?.code === 'still-failing' ||
+      (reason?.code === 'sync-failed' && vagueCauses.includes(reason.cause)),
+  );
+  if (!mayLackKey) return undefined;
+  const command = botCommand('secret status', { target });
+  return {
+    line: ['To check whether Vault lacks one of its keys, run ', command],
+    action: { label: 'Status', command, style: 'primary' },
+  };
 }
 
 /** The old Secret is still needed until the new one has synced. */

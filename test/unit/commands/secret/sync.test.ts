@@ -176,3 +176,15 @@ test('a sync that fails doesn’t claim that Vault has a newer value', async () 
   });
   expect((await harness.ask('secret sync media/jellyfin')).title).toBe('Couldn’t sync media/jellyfin');
 });
+
+test.each([
+  [{ code: 'sync-failed', cause: 'read-failed' }, 'status'],
+  [{ code: 'still-failing', status: 'could not get secret data from provider' }, 'status'],
+  [{ code: 'sync-failed', cause: 'permission-denied' }, 'sync'],
+])('a sync that fails with %j leads to %s', async (reason, next) => {
+  const harness = openHarness();
+  harness.cluster.syncs.set('media/jellyfin', { state: 'failed', reason });
+  const card = await harness.ask('secret sync media/jellyfin');
+  expect(card.actions.map(({ label }) => label.toLowerCase())).toEqual([next]);
+  expect(new Set(shownText(card).match(/secret \w+ media/g))).toEqual(new Set([`secret ${next} media`]));
+});

@@ -7,13 +7,15 @@ const setUpVault = 'Run `chatelaine init vault` in your repository.';
 
 const checkAddress = 'Check its `url`, and the network policies of the server’s namespace.';
 
+const withoutTls = 'Without TLS, its `url` needs a `NAME.NAMESPACE.svc` name or a private address.';
+
 const workerAdvice: Partial<Readonly<Record<WorkerFailure, string>>> = {
   'vault-login': setUpVault,
   'vault-denied': setUpVault,
   'admin-missing':
     'Run `chatelaine init` in your repository, which gives you the commands that create the Secret.',
   'issuer-unreachable': checkAddress,
-  'issuer-tls': 'Set the issuer’s `caCertificates`, or `options.tls` for a database.',
+  'issuer-tls': `Set the issuer’s \`caCertificates\`, or \`options.tls\` for a database. ${withoutTls}`,
   'issuer-denied': 'Give the admin login the permissions in docs/issuers.md, or correct its Secret.',
   'stored-invalid': 'Check the entry’s `path`, `key` and `user`, and the value in Vault.',
   'wrong-identity': 'Correct the entry’s `user`.',
@@ -31,7 +33,7 @@ const loginAdvice: Partial<Readonly<Record<LoginStatus, string>>> = {
   refused: 'Check its `url` and `user`. If they are right, store the working value with `secret set`.',
   locked: 'Check its `user`, and the value in Vault.',
   unreachable: 'Check the network policies of the server’s namespace.',
-  tls: 'Set its `caCertificates`, or `options.tls` for a database.',
+  tls: `Set its \`caCertificates\`, or \`options.tls\` for a database. ${withoutTls}`,
   unexpected: 'Check its `type` and `url`.',
   'accepts-anything': 'Use a `url` that requires a login.',
   'no-value': 'Check its `path` and `key`.',

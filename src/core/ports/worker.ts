@@ -67,7 +67,7 @@ const failureWords = {
   'delete-by-hand':
     'the old credential no longer works, but the worker can’t verify its owner, so a person has to delete it at the issuer',
   'issuer-tls':
-    'the server doesn’t offer TLS with a trusted certificate (see `options.tls` and `caCertificates`)',
+    'the server doesn’t offer TLS with a trusted certificate, or has a public address and its settings don’t use TLS (see `url`, `options.tls` and `caCertificates`)',
   'admin-missing': 'the issuer’s admin Secret doesn’t exist, or is missing a key',
   'kept-disabled': 'the old key stays disabled, because Garage doesn’t start without its default key',
   'expiry-kept': 'the new password expires on the role’s `VALID UNTIL` date, which a rotation doesn’t change',

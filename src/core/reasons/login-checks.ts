@@ -8,7 +8,7 @@ import { withParameters } from './table.ts';
 const doubts = {
   unreachable:
     'the worker couldn’t reach it. If it runs in the cluster, use its `NAME.NAMESPACE.svc` address',
-  tls: 'its TLS certificate isn’t trusted',
+  tls: 'its TLS certificate isn’t trusted, or it has a public address and its settings don’t use TLS',
   unexpected: 'its answer means neither accepted nor refused',
   'accepts-anything': 'it accepts a made-up value too',
   inconsistent: 'it accepted the value and then refused it, so the account may be locked',

@@ -8,6 +8,7 @@ import { WorkerError } from '../error.ts';
 import type { AppIssuer, IssuerContext, PasswordIssuer } from '../issuers/issuer.ts';
 import { loadIssuer } from '../issuers/load.ts';
 import { type EntrySettings, IssuerSettings } from '../issuers/settings.ts';
+import { findPlaintextRisk } from '../plaintext.ts';
 import {
   accessTo,
   parseSettings,
@@ -95,6 +96,8 @@ async function runOnEntry(
   const subject = `The action "${parameters.action}" for ${entry.secretKey} in ${entry.mount}/${entry.path}`;
   const server = worker.vaults.find(({ name }) => name === entry.vault);
   if (server === undefined) return { subject, failure: 'invalid-request' };
+  const risk = await findPlaintextRisk(job.settings, job.clock);
+  if (risk !== undefined) return { subject, failure: `issuer-${risk}` };
   const transport = new Transport(job.settings.caCertificates, workerProxyFor(worker, 'issuers'));
   const failure = await withVaultSession(
     { ...accessTo(server, worker), clock: job.clock },

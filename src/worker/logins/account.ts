@@ -6,6 +6,7 @@ import { type LoginProtocol, loginPresets } from '../../core/presets/presets.ts'
 import type { LoginDoubt } from '../../core/reasons/login-checks.ts';
 import { SecretValue } from '../../core/secret-value.ts';
 import type { IssuerCredential } from '../issuers/issuer.ts';
+import { findPlaintextRisk } from '../plaintext.ts';
 import type { LogIn } from './login.ts';
 import type { LoginTarget } from './target.ts';
 
@@ -42,6 +43,8 @@ export class Account {
     if (this.#refusals >= maxRefusals) return 'not-run';
     if (this.#pauseMs > 0) await target.clock.sleep(this.#pauseMs, target.signal).catch(() => undefined);
     if (target.signal.aborted) return 'not-run';
+    const risk = await findPlaintextRisk(target, target.clock);
+    if (risk !== undefined) return risk;
     const { protocol = 'http', pauseMs = 0 } = loginPresets[target.type];
     const answer = await protocols[protocol]()
       .then((logIn) => logIn(target, candidate))

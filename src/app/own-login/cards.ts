@@ -167,12 +167,17 @@ export function sameVaultQuestion({ address, context, store }: Assumptions): str
 }
 
 export function vaultNotConfirmed(
-  { address, context, store }: Assumptions,
+  { address, context, store, needsContext }: Assumptions,
   wasAsked = false,
 ): ChatelaineError {
+  const flags = [
+    '--store-address',
+    withoutLogin(store.server),
+    ...(needsContext ? ['--context', context] : []),
+  ];
   const confirmation = wasAsked
     ? 'run the command again, and answer yes'
-    : `add --store-address ${quoteForShell(withoutLogin(store.server))}`;
+    : `add ${flags.map(quoteForShell).join(' ')}`;
   return errorBeforeChange({
     code: 'config-invalid',
     activity: 'checking the address of Vault',

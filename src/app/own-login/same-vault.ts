@@ -23,12 +23,14 @@ interface VaultCheck {
 
 /**
  * Threat: the context is staging's, and VAULT_ADDR is production's. `--yes` doesn't answer this, and a saved answer
- * doesn't count for a script.
+ * doesn't count for a script. Both clusters may use the same in-cluster URL, so `--store-address` only vouches for a
+ * context that can't have been switched.
  */
 export async function confirmVault(assumed: Assumptions, check: VaultCheck, call: Call): Promise<void> {
-  const { address = '', store } = assumed;
+  const { address = '', store, needsContext } = assumed;
   const { env, questions, storeAddress } = check;
-  if (isSameVault(storeAddress ?? address, store.server)) return;
+  const canTell = !needsContext || isSameVault(address, store.server);
+  if (canTell && isSameVault(storeAddress ?? address, store.server)) return;
   if (storeAddress !== undefined || !questions.hasPerson) throw vaultNotConfirmed(assumed);
   const answer = await locateAnswer(env, await identify(assumed, check, call));
   if (answer?.isSaved) return;

@@ -103,6 +103,9 @@ export async function openOwnAccess(
     const assumed = {
       ...found,
       context,
+      needsContext:
+        cluster.context === undefined &&
+        new Set(connection.config.getContexts().map((each) => each.cluster)).size > 1,
       botNamespace: () => findInstallation(options.folder),
       address,
       hasToken: token !== undefined,

@@ -31,6 +31,9 @@ interface Run {
   readonly yes?: boolean;
   readonly output?: 'json';
   readonly storeAddress?: string | undefined;
+  readonly context?: string;
+  /** Adds another cluster to the kubeconfig. */
+  readonly hasStaging?: boolean;
   readonly token?: string;
   readonly kubeToken?: string;
   readonly stdin?: string;
@@ -52,10 +55,12 @@ async function open() {
     const { types, yes = false, stop = new AbortController() } = options;
     const { signal } = stop;
     const before = received.length;
-    await writeFile(
-      join(folder, 'config'),
-      kubernetes.kubeconfig(options.kubeToken ?? kubernetes.adminToken),
-    );
+    const kubeconfig = JSON.parse(kubernetes.kubeconfig(options.kubeToken ?? kubernetes.adminToken));
+    if (options.hasStaging) {
+      kubeconfig.clusters.push({ ...kubeconfig.clusters[0], name: 'staging' });
+      kubeconfig.contexts.push({ name: 'staging', context: { cluster: 'staging', user: 'playground' } });
+    }
+    await writeFile(join(folder, 'config'), JSON.stringify(kubeconfig));
     const input = Object.assign(new PassThrough(), { isTTY: true });
     const replies = [...(types ?? [])];
     let text = '';
@@ -78,7 +83,13 @@ async function open() {
     const style = { colours: false, width: 120, formatCommand, isBrief: types !== undefined };
     const stdin = Readable.from([Buffer.from(options.stdin ?? '')]);
     const env = { VAULT_ADDR: vault.url, VAULT_TOKEN: options.token ?? vault.rootToken, HOME: folder };
-    const own = { ...common, env, cluster: { kubeconfig: 'config' }, folder, signal };
+    const own = {
+      ...common,
+      env,
+      cluster: { kubeconfig: 'config', context: options.context },
+      folder,
+      signal,
+    };
     const { adapt, adaptSurface, loaded, ...setup } = await openOwnLoginMode({
       ...own,
       command: '',
@@ -178,6 +189,14 @@ test('a person confirms the Vault only once, and a script still has to name the 
   expect(second.text).not.toContain('same Vault');
   expect(second.text).toContain(`(${server} in the cluster)`);
   expect((await run(rotate, { yes: true, storeAddress: undefined })).text).toContain('add --store-address');
+});
+
+test('with several clusters in the kubeconfig, a script has to name the context beside the store', async () => {
+  const { run, server } = await open();
+  const refused = await run(rotate, { yes: true, hasStaging: true });
+  expect(refused.text.replace(/\s+/g, ' ')).toContain(`add --store-address ${server} --context playground`);
+  expect([refused.code, refused.writes]).toEqual([1, []]);
+  expect((await run(rotate, { yes: true, hasStaging: true, context: 'playground' })).code).toBe(0);
 });
 
 test('a secret in a KV v1 mount is refused for that reason', async () => {

@@ -28,13 +28,12 @@ const lookupTimeoutMs = 5_000;
 
 /** Returns why nothing may be sent to the server, or undefined. It doesn't connect, and doesn't validate the URL. */
 export async function findPlaintextRisk(
-  { url = '', options }: Server,
+  server: Server,
   clock: Clock,
 ): Promise<'tls' | 'unreachable' | undefined> {
-  const { protocol, hostname } = URL.parse(url) ?? {};
-  const isPlaintext = protocol === 'http:' || protocol === 'redis:' || options?.tls === 'disable';
+  const hostname = plaintextHostOf(server);
   // A cluster may give its Services public addresses, but no public domain ends like their names.
-  if (!isPlaintext || !hostname || isServiceHost(hostname)) return undefined;
+  if (!hostname || isServiceHost(hostname)) return undefined;
   const found = lookup(bareHost(hostname), { all: true }).catch(() => undefined);
   const addresses = await waitAtMost(clock, lookupTimeoutMs, found);
   if (addresses === undefined) return 'unreachable';
@@ -42,4 +41,9 @@ export async function findPlaintextRisk(
     privateRanges.check(address, family === 6 ? 'ipv6' : 'ipv4'),
   );
   return isPrivate ? undefined : 'tls';
+}
+
+function plaintextHostOf({ url = '', options }: Server): string | undefined {
+  const { protocol, hostname } = URL.parse(url) ?? {};
+  return protocol === 'http:' || protocol === 'redis:' || options?.tls === 'disable' ? hostname : undefined;
 }

@@ -23,19 +23,22 @@ interface VaultCheck {
 
 /**
  * Threat: the context is staging's, and VAULT_ADDR is production's. `--yes` doesn't answer this, and a saved answer
- * doesn't count for a script. Both clusters may use the same in-cluster URL, so `--store-address` only vouches for a
- * context that can't have been switched.
+ * doesn't count for a script.
  */
 export async function confirmVault(assumed: Assumptions, check: VaultCheck, call: Call): Promise<void> {
-  const { address = '', store, needsContext } = assumed;
   const { env, questions, storeAddress } = check;
-  const canTell = !needsContext || isSameVault(address, store.server);
-  if (canTell && isSameVault(storeAddress ?? address, store.server)) return;
+  if (isSettled(assumed, storeAddress)) return;
   if (storeAddress !== undefined || !questions.hasPerson) throw vaultNotConfirmed(assumed);
   const answer = await locateAnswer(env, await identify(assumed, check, call));
   if (answer?.isSaved) return;
   if (!(await questions.confirm(sameVaultQuestion(assumed)))) throw vaultNotConfirmed(assumed, true);
   if (answer !== undefined) await save(answer, questions);
+}
+
+/** Two clusters may use the same URL, so `--store-address` only vouches for a context that can't have been switched. */
+function isSettled({ address = '', store, needsContext }: Assumptions, storeAddress = address): boolean {
+  const addresses = needsContext ? [storeAddress, address] : [storeAddress];
+  return addresses.every((each) => isSameVault(each, store.server));
 }
 
 /**

@@ -260,7 +260,7 @@ export const contractIssuers = [
   {
     name: 'garage',
     type: 'garage',
-    url: 'http://garage.invalid:3903',
+    url: 'https://garage.invalid:3903',
     secretName: 'garage-admin',
     entries: [{ path: 'storage/backups', idKey: 'id', secretKey: 'secret', identity: 'backups' }],
   },

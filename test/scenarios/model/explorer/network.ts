@@ -1,5 +1,6 @@
-/** Answers the worker's HTTP requests and file reads in memory. Real I/O would race with simulated time. */
+/** Answers the worker's HTTP requests, DNS lookups and file reads in memory. Real I/O would race with simulated time. */
 
+import dns from 'node:dns/promises';
 import { promises, readFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { handleKv } from '../../../../playground/vault/kv-handlers.ts';
@@ -25,6 +26,7 @@ export async function simulateNetwork(): Promise<void> {
   Object.assign(promises, {
     readFile: async (...given: Parameters<typeof readFileSync>) => readFileSync(...given),
   });
+  Object.assign(dns, { lookup: async () => [{ address: '127.0.0.1', family: 4 }] });
   syncBuiltinESMExports();
   Transport.prototype.close = async () => undefined;
   Transport.prototype.send = async (request) => {

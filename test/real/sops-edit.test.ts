@@ -136,10 +136,11 @@ describe('a file is left to a person', () => {
 
   test.each([
     ['bash', 'stringData', 'one line', line, line],
-    ['bash', 'data', 'a line and Enter', `${line}\r`, line],
+    ['bash', 'data', 'a line and Enter, twice', `${line}\r\r`, line],
     ['bash', 'stringData', 'several lines', lines.replaceAll('\n', '\r'), lines],
     ['bash', 'stringData', 'more than a terminal’s line', long, long],
     ['bash', 'stringData', 'nothing', '\r', 'T0xE'],
+    ['bash', 'stringData', 'a typo and Backspace', `${line}x\u007F`, 'T0xE'],
     ['zsh', 'data', 'several lines', lines.replaceAll('\n', '\r'), lines],
     ['zsh', 'stringData', 'more than a terminal’s line', long, long],
   ])('whose command sets a key in %s under %s, from %s', async (shell, section, _what, typed, value) => {
@@ -148,7 +149,7 @@ describe('a file is left to a person', () => {
     const progress = { change: 'edit', target: 'media/app', properties: ['token'], notes: [] };
     const edit = { base: 'main', url: '', values: [{ key: 'token', section }], renewsDataKey: true };
     const card = editCard({ branch: 'b', edit, progress, object: { path: 'f.sops.yaml' } });
-    const commands = card.lines.map(plainText).filter((each) => /^(?:sops|printf) /.test(each));
+    const commands = card.lines.map(plainText).filter((each) => /^(?:sops|\(printf) /.test(each));
     // The prompt appears just before the echo is turned off, which only a program could notice.
     const whenHidden = `(until stty -a </dev/tty | grep -q -- '-icanon.* -echo '; do :; done; echo hidden) &`;
     await writeFile(join(folder, 'steps'), [whenHidden, ...commands].join('\n'));

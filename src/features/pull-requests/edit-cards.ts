@@ -65,19 +65,28 @@ function editCommands({ branch, edit, object, progress }: EditDetails): readonly
 type SetValue = NonNullable<ManualEdit['values']>[number];
 
 /**
+ * A jq filter for what was typed at the prompt. That prompt has no line editing, so Backspace arrives as a character.
+ * A single line loses the line breaks around it, and anything else is stored exactly.
+ */
+const pastedValue = [
+  String.raw`if test("[^\\P{Cc}\n\t]") then error("You typed a control character. Start again.") else . end`,
+  String.raw`capture("\\A\n*(?<v>.*)\n*\\z").v // .`,
+  'select(. != "")',
+].join(' | ');
+
+/**
  * `sops set` takes JSON, in which a bare token is invalid and digits would be a number. The prompt reads until Ctrl-D.
  * Threat: a private key is pasted at a prompt for one line, and the shell runs the other lines, and keeps them in its
- * history. As on every route, a single line loses its line break, and anything else is stored exactly.
+ * history. The subshell drops the variable, even after Ctrl-C.
  */
 function setCommand(path: string, { key, section }: SetValue): string {
-  const read = String.raw`printf 'Paste ${key}, then press Ctrl-D: '; IFS= read -rs -d $'\4' V`;
-  const value = String.raw`if test("\n.") then . else rtrimstr("\n") end | select(. != "")`;
-  const encode = `jq -Rs '${value}${section === 'data' ? ' | @base64' : ''}'`;
-  return `${read}; printf %s "$V" | ${encode} | sops set --value-stdin ${path} '["${section}"]["${key}"]'; unset V`;
+  const read = String.raw`printf 'Paste ${key}, then press Ctrl-D: '; IFS= read -rs -d $'\4' V; echo`;
+  const encode = `jq -Rs '${pastedValue}${section === 'data' ? ' | @base64' : ''}'`;
+  return `(${read}; printf %s "$V" | ${encode} | sops set --value-stdin ${path} '["${section}"]["${key}"]')`;
 }
 
 const valueAdvice =
-  'Run one line at a time, in Bash or Zsh. The prompt hides the value, and keeps it out of your history. Include the final line break of a private key.';
+  'Run one line at a time, in Bash or Zsh. You need jq. The prompt hides the value, and keeps it out of your history. Include the final line break of a private key.';
 
 const causes: Readonly<Record<NonNullable<ManualEdit['cause']>, string>> = {
   'other-values': 'the file has other encrypted values',

@@ -10,6 +10,7 @@ import {
   fileAt,
   merge,
   message,
+  recipient,
   said,
   secret,
   startWorld,
@@ -163,19 +164,20 @@ describe('a new file that a reviewer changes', () => {
   test.each([
     ['is in plaintext', (text) => text.replace(/ENC\[.*?\]/, 'hunter2')],
     ['has lost its metadata', (text) => text.replace(/^sops:[^]*/m, '')],
+    ['is gone', () => null],
   ])('is held, and isn’t green if it %s', async (_what, change) => {
     const { world, branch, path, text } = await proposed();
     await push(world, { [path]: change(text) }, branch);
-    await message(world, /The pushed version of .* is invalid/);
+    await message(world, /The pushed version of .* is invalid|is missing from the branch/);
     await world.gitHost.as('ada').merge(1);
     expect((await message(world, /damaged or has a value in plaintext/)).state).toBe('warning');
   });
 
-  test('isn’t taken as safe from a leaked age key if it was moved', async () => {
+  test('stays open to a leaked age key after `sops updatekeys`', async () => {
     const { world, branch, path, text } = await proposed();
-    await push(world, { [path]: null, [path.replace('.sops.', '-moved.sops.')]: text }, branch);
+    await push(world, { [path]: text.replaceAll(recipient, talosRecipient) }, branch);
     await said(world, 'leaked flux-system/sops-age --confirm');
-    await message(world, /recipients can’t be read/);
+    await message(world, /A new value isn’t safe in/);
     await world.gitHost.as('ada').merge(1);
     expect((await message(world, /treat the new value as leaked too/)).state).toBe('warning');
   });

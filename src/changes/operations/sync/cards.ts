@@ -74,7 +74,7 @@ function findCause({ target, readers }: SyncState): DeliveryWording['incomplete'
   if (!mayLackKey) return undefined;
   const command = botCommand('secret status', { target });
   return {
-    line: ['To check whether Vault lacks one of its keys, run ', command],
+    line: ['To check whether a key is missing from Vault, run ', command],
     action: { label: 'Status', command, style: 'primary' },
   };
 }

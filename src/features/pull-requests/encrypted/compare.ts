@@ -37,6 +37,21 @@ export function recipientsIn(file: FileAt): readonly string[] | undefined {
   return isWhole(file) ? file.recipients : undefined;
 }
 
+/**
+ * The recipients of the file at any of these commits, or undefined if one can't be read. The earlier ones count too,
+ * because `sops updatekeys` keeps the data key that they could read.
+ */
+export async function readRecipientsAt(
+  host: GitHost,
+  path: string,
+  commits: readonly (CommitId | undefined)[],
+  call: Call,
+): Promise<readonly string[] | undefined> {
+  const reads = [...new Set(commits)].flatMap((at) => (at ? readFileAt(host, path, at, call) : []));
+  const files = await Promise.all(reads);
+  return files.every(isWhole) ? files.flatMap(({ recipients }) => recipients) : undefined;
+}
+
 /** Says why an edited file may show a value that belongs in ciphertext. Undefined if it shows none. */
 export function findExposure(before: FileAt, after: SopsFile | DamagedFile): string | undefined {
   if ('problem' in after) return after.problem;

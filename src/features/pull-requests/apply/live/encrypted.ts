@@ -11,7 +11,7 @@ import {
   encryptsValues,
 } from '../../../../workflows/proposals/proposal.ts';
 import { requireGitHost } from '../../../../workflows/proposals/services.ts';
-import { findExposure, readFileAt, recipientsIn } from '../../encrypted/compare.ts';
+import { findExposure, readFileAt, readRecipientsAt } from '../../encrypted/compare.ts';
 import { type CheckResult, type LiveCheck, removalCheck } from './check.ts';
 
 export const appliedSecret: LiveCheck = {
@@ -47,13 +47,15 @@ export async function checkExposure(context: ApplyContext): Promise<boolean> {
 }
 
 async function readExposure(context: ApplyContext, call: Call): Promise<ApplyState['exposure']> {
-  const { progress, object, commit } = context.state;
-  const file = await readFileAt(requireGitHost(context), object.path, commit, call);
+  const { progress, object, commit, pushed } = context.state;
+  const host = requireGitHost(context);
+  const file = await readFileAt(host, object.path, commit, call);
   // An edited file may have had plaintext values before.
   const before = progress.change === 'edit' ? file : undefined;
-  if (file !== undefined && findExposure(before, file) !== undefined) return 'damaged';
+  if (file === undefined || findExposure(before, file) !== undefined) return 'damaged';
   const leaked = await readLeakedAgeKeys(context.records, call);
-  return findLeakedRecipient(leaked, recipientsIn(file)) === undefined ? undefined : 'leaked-key';
+  const recipients = await readRecipientsAt(host, object.path, [commit, pushed], call);
+  return findLeakedRecipient(leaked, recipients) === undefined ? undefined : 'leaked-key';
 }
 
 /**

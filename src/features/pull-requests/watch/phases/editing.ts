@@ -9,7 +9,7 @@ import { findLeakedRecipient, readLeakedAgeKeys } from '../../../../workflows/bo
 import { encryptsValues, type StoredProposal } from '../../../../workflows/proposals/proposal.ts';
 import { showApproval } from '../../approval.ts';
 import { editCard, notPushedCard } from '../../edit-cards.ts';
-import { findExposure, readFileAt, recipientsIn } from '../../encrypted/compare.ts';
+import { findExposure, readFileAt, readRecipientsAt } from '../../encrypted/compare.ts';
 import { waitingCard } from '../waiting-cards.ts';
 import { notifyOnce, type PhaseContext } from './context.ts';
 
@@ -69,16 +69,14 @@ export async function blockIfExposed(context: PhaseContext, { head }: Proposal):
   return true;
 }
 
-/** The earlier recipients count too, because `sops updatekeys` keeps the data key that they could read. */
 async function recipientsOf(
   { stored: { record }, gitHost, memory, call }: PhaseContext,
   head: CommitId,
 ): Promise<readonly string[] | undefined> {
-  if (memory.recipients?.at !== head)
-    memory.recipients = {
-      at: head,
-      all: recipientsIn(await readFileAt(gitHost, record.object.path, head, call)),
-    };
+  if (memory.recipients?.at !== head) {
+    const all = await readRecipientsAt(gitHost, record.object.path, [head, record.commit], call);
+    memory.recipients = { at: head, all };
+  }
   return memory.recipients.all?.concat(record.encrypted?.recipients ?? []);
 }
 
@@ -131,12 +129,9 @@ async function findPushedFileProblem(
   const {
     object: { path },
     encrypted,
-    progress,
   } = stored.record;
   try {
     const file = await readFileAt(gitHost, path, head, call);
-    // A reviewer may move a new file.
-    if (file === undefined && progress.change === 'new') return undefined;
     if (file === undefined)
       return `${path} is missing from the branch. Restore the file, or close the pull request.`;
     const base = encrypted?.base ?? (await gitHost.head(gitHost.base, call));

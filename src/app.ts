@@ -2,15 +2,14 @@
 
 import { createWebhookReceiver } from './adapters/clients/git/webhooks.ts';
 import { assemble, type Parts, type TerminalRunner } from './app/assemble.ts';
+import { awaitCaches } from './app/await-caches.ts';
 import type { StartOptions } from './app/connect/adapters.ts';
 import { connectMessaging } from './app/connect/messaging.ts';
 import type { Metrics, ReplicaState } from './app/metrics/metrics.ts';
 import { startConfiguredWatch } from './app/watchers/tasks.ts';
 import { surfaceWithVaultCli } from './app/with-vault-cli.ts';
-import { waitUntil } from './core/async/poll.ts';
 import { timeoutSignal } from './core/async/timer.ts';
 import { describeUnknown } from './core/errors.ts';
-import type { Cluster } from './core/ports/cluster.ts';
 import type { OperationSurface } from './core/ports/surface.ts';
 import type { TerminalSigner } from './engine/records/signature.ts';
 import { type ServedText, serveMetrics } from './interfaces/web/monitoring.ts';
@@ -174,33 +173,12 @@ export async function startTerminal(
   const parts = await assemble(options, { surface, signer });
   return {
     ...parts,
-    // The bot waits for an unreachable cluster to come back. A single command reports the outage at once.
-    async ready(signal) {
-      const waiting = { clock: options.clock, call: { signal } };
-      await waitUntil(waiting, { intervalMs: 10 }, () => hasSettled(parts.kubernetes.cluster, options));
+    ready(signal, maxSilenceMs) {
       const others = parts.home.fleet.mounts.flatMap((mount) =>
         mount.clusters.map((name) => parts.connections.clusterOf(name, mount).cluster),
       );
-      const isLoading = (cluster: Cluster): boolean =>
-        !hasSettled(cluster, options) && cluster.health().isStarting === true;
-      await waitUntil(
-        waiting,
-        { intervalMs: 10, timeoutMs: otherClustersTimeoutMs },
-        () => !others.some(isLoading),
-      );
+      const waiting = { clock: options.clock, call: { signal }, isPersonal: options.own !== undefined };
+      return awaitCaches(waiting, parts.kubernetes.cluster, others, maxSilenceMs);
     },
   };
-}
-
-/**
- * How long a command waits for the caches of the remote clusters to fill. After that, the command runs anyway, and
- * reports the clusters that it couldn't read.
- */
-const otherClustersTimeoutMs = 10_000;
-
-function hasSettled(cluster: Cluster, { own }: StartOptions): boolean {
-  const { ready, isUnreachable = false, unsupported, isStarting } = cluster.health();
-  // A person often lacks some permissions, and waiting won't change that.
-  if (own !== undefined) return isStarting !== true;
-  return ready || isUnreachable || unsupported !== undefined;
 }

@@ -84,9 +84,9 @@ export interface CommandRunner {
   readonly dispatcher: Dispatcher;
   /**
    * Resolves when the caches are filled. Throws the reason if they can't be, at the latest when the signal is
-   * aborted.
+   * aborted. With `maxSilenceMs`, a terminal's runner also resolves once no object has arrived for that long.
    */
-  ready(signal: AbortSignal): Promise<void>;
+  ready(signal: AbortSignal, maxSilenceMs?: number): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -174,6 +174,7 @@ export class ClusterCache {
       cause,
       isDown: isDown || undefined,
       isStarting: states.some(({ isStarting }) => isStarting) || undefined,
+      received: ready ? undefined : states.reduce((sum, { received }) => sum + received, 0),
       ...(failing.length > 0 && failing.every((each) => each.isInterrupted) && { isInterrupted: true }),
       externalSecrets,
       isUnreachable,

@@ -3,7 +3,6 @@
 import { commands } from '../../../commands/index.ts';
 import { trustSystemCas } from '../../adapters/clients/tls.ts';
 import { startTerminal } from '../../app.ts';
-import { timeoutSignal } from '../../core/async/timer.ts';
 import { systemClock } from '../../core/clock.ts';
 import type { TerminalSession } from '../../features/feature.ts';
 import type { CliOptions } from '../../interfaces/terminal/command-line.ts';
@@ -32,7 +31,7 @@ import { recordChecks } from '../doctor/record-checks.ts';
 import { fromFeatures } from '../features.ts';
 import { runTrial } from '../try/try.ts';
 import { tuneForCommands } from './memory.ts';
-import { readyTimeoutMs } from './runner.ts';
+import { maxSilenceMs } from './runner.ts';
 
 /** Runs a command that exists only in a terminal. `options.words` holds its arguments. Returns the exit code. */
 type Handler = (options: CliOptions) => number | Promise<number>;
@@ -145,6 +144,7 @@ async function serveAgent({ config, words }: CliOptions): Promise<number> {
   if (words.length > 0) return printUsageError('mcp takes no arguments', 'mcp');
   const loaded = loadConfiguration(config, { terminal: true });
   tuneForCommands();
+  const stopping = new AbortController();
   const server = serveMcp({
     commands,
     input: process.stdin,
@@ -153,11 +153,12 @@ async function serveAgent({ config, words }: CliOptions): Promise<number> {
     version,
     async connect(surface) {
       const runner = await startTerminal({ loaded, ...startOptions() }, surface, 'agent');
-      await runner.ready(timeoutSignal(readyTimeoutMs)).catch(() => undefined);
+      await runner.ready(stopping.signal, maxSilenceMs).catch(() => undefined);
       return runner;
     },
   });
   await Promise.race([server.ended, stopSignal()]);
+  stopping.abort();
   await server.close();
   return exitCodes.done;
 }

@@ -42,6 +42,8 @@ export interface ClusterHealth {
   readonly isDown?: true | undefined;
   /** Set while the first list of some kind has neither arrived nor failed. */
   readonly isStarting?: true | undefined;
+  /** Until one cluster is `ready`: how many objects have arrived. It grows while the loading makes progress. */
+  readonly received?: number | undefined;
   /** Set if all `problems` are watches that dropped a moment ago, so that the caches are still nearly current. */
   readonly isInterrupted?: true;
   readonly externalSecrets: number;

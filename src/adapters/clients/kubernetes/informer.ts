@@ -65,6 +65,7 @@ export class SupervisedInformer<T> {
   /** When a working watch last failed, on the monotonic clock. */
   #droppedAt = Number.NEGATIVE_INFINITY;
   #size = 0;
+  #longestList = 0;
   #gotNoResponse = false;
   /** Aborting it ends the pause before the next attempt. Undefined if the informer isn't pausing. */
   #pause: AbortController | undefined;
@@ -83,7 +84,10 @@ export class SupervisedInformer<T> {
     const call: Call = { signal: this.#stop.signal, requestId: 'cache' };
     const list = async () => {
       let count = 0;
-      const read = (object: unknown) => (this.#fits(++count) ? slim(object) : undefined);
+      const read = (object: unknown) => {
+        this.#longestList = Math.max(this.#longestList, ++count);
+        return this.#fits(count) ? slim(object) : undefined;
+      };
       const { items, resourceVersion } = await listAll(context.send, handler.kind, read, call);
       return { items, metadata: { resourceVersion } };
     };
@@ -138,6 +142,7 @@ export class SupervisedInformer<T> {
       listed: this.#listed,
       permanent: this.#permanent,
       isStarting,
+      received: this.#longestList,
       gotNoResponse: this.#gotNoResponse,
       isInterrupted:
         this.#failures === 1 && this.#context.clock.monotonic() - this.#droppedAt < interruptionMs,
@@ -276,6 +281,8 @@ export interface InformerState {
   readonly permanent: boolean;
   /** True until the first list arrives or fails. */
   readonly isStarting: boolean;
+  /** The most objects that one list has delivered so far. A list that keeps starting over doesn't raise it. */
+  readonly received: number;
   /** Whether the latest failure was a request without a response, such as a refused connection. */
   readonly gotNoResponse: boolean;
   /** Whether the watch worked until a moment ago, and the first attempt to restart it hasn't ended. */

@@ -1,6 +1,5 @@
 /** Measures each command through Slack, the CLI and MCP, in clusters of three sizes. */
 
-import { waitFor } from '../../../../playground/wait-for.ts';
 import { judge, type Row } from '../report.ts';
 import { isQuick } from '../sample-size.ts';
 import { unevenApp, unevenApps } from './shapes.ts';
@@ -79,17 +78,9 @@ async function cheapestRun(site: Site, route: Route, command: Measured): Promise
   return cheapest && { ...cheapest, privateMb: Math.max(...costs.map(({ privateMb }) => privateMb)) };
 }
 
-/** The server refuses commands until it has loaded the cluster. */
-function untilMcpAnswers(site: Site): Promise<void> {
-  const answers = async (): Promise<boolean> =>
-    !(await site.mcp('secret_history', { target: unevenApp(0) })).hasFailed;
-  return waitFor(answers, 'the MCP server to load the cluster', 600_000);
-}
-
 async function measureAll(site: Site, apps: number): Promise<ReadonlyMap<string, Cost>> {
   const costs = new Map<string, Cost>();
   for (const route of Object.keys(routes) as Route[]) {
-    if (route === 'MCP') await untilMcpAnswers(site);
     for (const each of measured) {
       const cost = await cheapestRun(site, route, each);
       if (cost === undefined) continue;

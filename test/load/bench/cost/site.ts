@@ -137,6 +137,8 @@ async function awaitCli(child: ReturnType<typeof launch>): Promise<Answer> {
 }
 
 function startAgent(child: ReturnType<typeof launch>) {
+  // The server would block once its log has filled the pipe.
+  child.stderr.resume();
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   let id = 0;
   async function request(method: string, params: object): Promise<string> {

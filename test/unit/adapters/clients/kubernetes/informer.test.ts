@@ -91,6 +91,18 @@ describe('the cache', () => {
     expect(readers(late.secretSync)).toEqual(['media/jellyfin']);
   });
 
+  test('counts the objects that have arrived while it is still loading', async () => {
+    const release = Promise.withResolvers<void>();
+    const gate = (_moment: string, { url }: { url: string }) =>
+      url.includes('continue=') ? release.promise : undefined;
+    const objects = Array.from({ length: 501 }, (_, index) => manifest(`media/app-${index}`));
+    const { adapter } = await startCluster({ objects, standIn: { gate }, impatient: true });
+    await until(() => (adapter.cluster.health().received ?? 0) >= 500, 'the first page');
+    expect(adapter.cluster.health().ready).toBe(false);
+    release.resolve();
+    await adapter.ready(timeoutSignal(60_000));
+  });
+
   test('reports no readers of a database password until the generators are loaded', async () => {
     const release = Promise.withResolvers<void>();
     const gate = (_moment: string, { url }: { url: string }) =>

@@ -1,5 +1,6 @@
 /** Finds the pods that can't start for lack of a Secret or one of its keys. It does no I/O. */
 
+import { groupByNamespace } from '../../core/names/by-namespace.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { Pod } from '../../core/ports/pods.ts';
 import type { KeysAt, SecretSync, SyncedSecret } from '../../core/ports/secret-sync.ts';
@@ -102,13 +103,8 @@ export function hasSecret(reader: SyncedSecret): boolean {
   );
 }
 
-const byNamespace = new WeakMap<readonly SyncedSecret[], ReadonlyMap<string, readonly SyncedSecret[]>>();
-
 export function readersIn({ secretSync }: StuckPorts, namespace: string): readonly SyncedSecret[] {
-  const all = secretSync.externalSecrets();
-  const groups = byNamespace.get(all) ?? Map.groupBy(all, (each): string => each.namespace);
-  byNamespace.set(all, groups);
-  return groups.get(namespace) ?? [];
+  return groupByNamespace(secretSync.externalSecrets()).get(namespace as SyncedSecret['namespace']) ?? [];
 }
 
 /** The Secrets that a pod may be waiting for. The pod of a Job or a StatefulSet can outlast the template that named one. */

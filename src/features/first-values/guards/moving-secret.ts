@@ -1,7 +1,8 @@
 /** The guard against a restart of pods that may have the only copy of a Secret whose values Vault still lacks. */
 
 import type { Call } from '../../../core/async/call.ts';
-import { formatFullName } from '../../../core/names/locate.ts';
+import { inNamespaces } from '../../../core/names/by-namespace.ts';
+import { formatFullName, locateName, nameInView } from '../../../core/names/locate.ts';
 import { formatObjectName, type ObjectName } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { WorkloadName } from '../../../core/ports/workloads.ts';
@@ -24,10 +25,13 @@ export const movingSecret: Guard = async ({ restarts, syncs }, context) => {
   const restarted = new Set(restarts.map((each) => nameIn(context, each)));
   // A Secret that the change syncs either gets its values, or holds up the restart.
   const synced = new Set(syncs.map((each) => formatFullName(context.view, each)));
+  const namespaces = restarts.map(({ namespace }) => locateName(context.view, namespace));
   try {
     const found = mountViews(context.fleet).flatMap((mount) =>
-      mount.secretSync
-        .externalSecrets()
+      inNamespaces(
+        mount.secretSync.externalSecrets(),
+        namespaces.map((each) => nameInView(mount.view, each)),
+      )
         .filter((each) => isFailingSecret(each) && !synced.has(formatFullName(mount.view, each)))
         .filter(({ namespace, targetSecret }) =>
           mount.workloads

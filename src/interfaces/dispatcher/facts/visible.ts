@@ -1,18 +1,22 @@
 /** Hides the parts of a result that the caller may not see. */
 
+import { inNamespaces } from '../../../core/names/by-namespace.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
+import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { ResultFacts } from '../../../core/result/schema.ts';
-import type { Secrets } from '../../../engine/permissions/visible-secrets.ts';
 import { unlessRefused } from '../unless-refused.ts';
+
+/** Returns the cached lists of the secrets that the caller may read. */
+export type ReadableLists = () => readonly (readonly SyncedSecret[])[];
 
 /**
  * Removes the entries that the caller may not see from a result, and reports only how many there are. ExternalSecrets
  * in any namespace can read the same path, and a grant for one of them must not reveal the others. Workloads and
  * database users are filtered by namespace, because each is in the same namespace as its ExternalSecret.
  */
-export function visibleFacts(facts: ResultFacts, secrets: Pick<Secrets, 'all'>): ResultFacts {
+export function visibleFacts(facts: ResultFacts, lists: ReadableLists): ResultFacts {
   if (facts.externalSecrets === undefined) return facts;
-  const readable = readableNames(secrets);
+  const readable = readableNames(lists, facts.externalSecrets.map(namespaceOf));
   const externalSecrets = facts.externalSecrets.filter(
     ({ name }) => name === facts.secret || readable.has(name),
   );
@@ -38,11 +42,13 @@ function countHidden(all: readonly unknown[] = [], visible: readonly unknown[] =
 }
 
 /**
- * Returns the names of the secrets that the caller may read. Empty if the bot can't read the cluster, so that nothing
- * is revealed by mistake.
+ * Returns the names of the secrets that the caller may read in these namespaces. Empty if the bot can't read the
+ * cluster, so that nothing is revealed by mistake.
  */
-function readableNames(secrets: Pick<Secrets, 'all'>): ReadonlySet<string> {
-  return new Set(unlessRefused(() => secrets.all().map(formatObjectName)));
+function readableNames(lists: ReadableLists, namespaces: readonly string[]): ReadonlySet<string> {
+  return new Set(
+    unlessRefused(lists)?.flatMap((list) => inNamespaces(list, namespaces).map(formatObjectName)),
+  );
 }
 
 function namespaceOf({ name }: { readonly name: string }): string {

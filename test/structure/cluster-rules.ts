@@ -12,7 +12,6 @@ export const handleClusterPrefix = {
     'src/interfaces/dispatcher/routing/route.ts',
     'src/interfaces/dispatcher/routing/certificates.ts',
     'src/interfaces/dispatcher/arguments/namespace-flag.ts',
-    'src/engine/permissions/secret-names.ts',
     // The cluster in a scope may be a pattern.
     'src/engine/permissions/freeze-scope.ts',
   ],

@@ -6,7 +6,14 @@ import { type Actor, type ClusterName, formatObjectName, lowerCase } from '../..
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { credentialsPath } from '../../core/ports/vault.ts';
 import { visibleNamespaces } from './permissions.ts';
-import { everySpelling, matchName, type Nameable, type NameMatch, type Order } from './secret-names.ts';
+import {
+  everySpelling,
+  matchName,
+  type Nameable,
+  type NameMatch,
+  type Order,
+  type Spelling,
+} from './secret-names.ts';
 import { nameableOf, secretsIn } from './visible-secrets.ts';
 
 type MountView = Parameters<typeof secretsIn>[0];
@@ -30,7 +37,7 @@ type SecretMatch = NameMatch<Candidate>;
 
 interface NameSearch {
   readonly cluster: ClusterName | undefined;
-  readonly candidates: readonly Candidate[];
+  readonly candidatesFor: (word: string, spellings: readonly Spelling[]) => readonly Candidate[];
   readonly matches: readonly SecretMatch[];
 }
 
@@ -41,20 +48,21 @@ export function searchName(
   order: Order,
 ): NameSearch {
   const { cluster, name } = locateName(noFocus, lowerCase(typed));
-  const candidates = views.flatMap((view) =>
-    secretsIn(view, actor)
-      .all()
-      .filter((secret) => cluster === undefined || locate(noFocus, secret).cluster === cluster)
-      .map((secret): Candidate => {
-        const nameable = nameableOf({ workloads: view.workloads, mount: view.vault.mount }, secret);
-        const workloads: Nameable['workloads'] = () =>
-          nameable
-            .workloads()
-            .filter(({ namespace }) => visibleNamespaces(view.permissions, actor)(namespace));
-        return { ...nameable, workloads, view };
-      }),
-  );
-  return { cluster, candidates, matches: matchName(candidates, name, order) };
+  const candidatesFor: NameSearch['candidatesFor'] = (word, spellings) =>
+    views.flatMap((view) =>
+      secretsIn(view, actor)
+        .candidatesFor(word, spellings)
+        .filter((secret) => cluster === undefined || locate(noFocus, secret).cluster === cluster)
+        .map((secret): Candidate => {
+          const nameable = nameableOf({ workloads: view.workloads, mount: view.vault.mount }, secret);
+          const workloads: Nameable['workloads'] = () =>
+            nameable
+              .workloads()
+              .filter(({ namespace }) => visibleNamespaces(view.permissions, actor)(namespace));
+          return { ...nameable, workloads, view };
+        }),
+    );
+  return { cluster, candidatesFor, matches: matchName(candidatesFor(name, order.flat()), name, order) };
 }
 
 export function readingsOf(
@@ -95,9 +103,9 @@ function withClusterChoices(search: NameSearch, form: NameForm): readonly NameRe
 }
 
 /** Whether the secret's name also means an ExternalSecret in another cluster, which isn't among the matches. */
-export function hasOtherNamesake({ candidates, matches }: NameSearch, match: SecretMatch): boolean {
+export function hasOtherNamesake({ candidatesFor, matches }: NameSearch, match: SecretMatch): boolean {
   const name = formatPlainName(match.of.secret);
-  return candidates.some(
+  return candidatesFor(name, ['namespace/name']).some(
     ({ secret }) =>
       formatPlainName(secret) === name &&
       !matches.some(({ of }) => formatObjectName(of.secret) === formatObjectName(secret)),

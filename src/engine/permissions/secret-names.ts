@@ -1,6 +1,5 @@
 /** Lists the names by which people call a secret, and the order in which those count. */
 
-import { withoutCluster } from '../../core/names/cluster-prefix.ts';
 import { formatPlainName, locate, noFocus } from '../../core/names/locate.ts';
 import { lowerCase, type ObjectName, type VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
@@ -47,7 +46,7 @@ const spellings = {
   'kind/workload': ofWorkloads(({ kind, name }) => `${kind}/${name}`),
 } satisfies Record<string, (nameable: Nameable) => readonly Name[]>;
 
-type Spelling = keyof typeof spellings;
+export type Spelling = keyof typeof spellings;
 
 /** The first step that has a match wins. The spellings within a step are equals. */
 export type Order = readonly (readonly Spelling[])[];
@@ -80,18 +79,6 @@ export function spellNames(nameable: Nameable, wanted: readonly Spelling[]): rea
   return wanted.flatMap((spelling): readonly Name[] => spellings[spelling](nameable));
 }
 
-/**
- * Whether a word in lower case may be one of the secret's names, other than those with a kind. Spelling them all is
- * slow for ten thousand secrets.
- */
-export function mayBeCalled({ secret, paths }: Nameable, word: string): boolean {
-  return (
-    !word.includes('/') ||
-    word.startsWith(withoutCluster(secret.namespace)) ||
-    paths().some((path) => word.endsWith(lowerCase(path)))
-  );
-}
-
 export interface NameMatch<Subject extends Nameable> extends Name {
   readonly of: Subject;
 }
@@ -103,9 +90,7 @@ export function matchName<Subject extends Nameable>(
   order: Order,
 ): readonly NameMatch<Subject>[] {
   for (const step of order) {
-    const hasKinds = step.some((each) => each.startsWith('kind/'));
-    const candidates = hasKinds ? subjects : subjects.filter((each) => mayBeCalled(each, word));
-    const matches = candidates.flatMap((of) =>
+    const matches = subjects.flatMap((of) =>
       spellNames(of, step).flatMap((name) => (lowerCase(name.text) === word ? { ...name, of } : [])),
     );
     if (matches.length > 0) return matches;

@@ -16,10 +16,11 @@ import type { SecretRead, SecretSync, SyncedSecret } from '../../core/ports/secr
 import { credentialsPath, type DynamicRole, newUserPath, type StaticRole } from '../../core/ports/vault.ts';
 import type { Workload, Workloads } from '../../core/ports/workloads.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
+import { narrowByName } from './name-candidates.ts';
 import { missingSecretError, parseFullName, sameNameError } from './name-errors.ts';
 import type { Permission, Permissions } from './permissions.ts';
 import { namesakesOf, oneSecretOf } from './same-name.ts';
-import { matchName, type Nameable, secretFirst } from './secret-names.ts';
+import { matchName, type Nameable, type Spelling, secretFirst } from './secret-names.ts';
 import { explainUnsupportedKeys } from './unsupported-paths.ts';
 
 export interface SecretsOptions {
@@ -46,6 +47,8 @@ export interface Secrets {
   identify(target: string, permission: Permission, keys?: readonly KeyName[]): Secret;
   /** All secrets that the actor may read, sorted by namespace and name. */
   all(namespace?: QualifiedNamespace): readonly SyncedSecret[];
+  /** The part of `all` that a word in lower case may mean. It can include other secrets too. */
+  candidatesFor(word: string, spellings: readonly Spelling[]): readonly SyncedSecret[];
   /** The workloads that use the Kubernetes Secrets of these ExternalSecrets. */
   consumersOf(readers: readonly SyncedSecret[]): readonly Consumer[];
 }
@@ -108,6 +111,7 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
         : findVisible(options).filter(
             (each) => each.namespace === namespace || locate(noFocus, each).namespace === namespace,
           ),
+    candidatesFor: (word, spellings) => findCandidates(options, word, spellings),
     identify,
     find(target, permission, keys, only) {
       const secret = identify(target, permission, keys);
@@ -151,6 +155,19 @@ function findVisible({ actor, secretSync, permissions }: SecretsOptions): readon
     byActor.get(key) ?? all.filter((each) => canRead(permissions, actor, each)).toSorted(byName);
   byActor.set(key, visible);
   return visible;
+}
+
+function findCandidates(
+  options: SecretsOptions,
+  word: string,
+  spellings: readonly Spelling[],
+): readonly SyncedSecret[] {
+  const { actor, secretSync, workloads, permissions } = options;
+  const all = secretSync.externalSecrets();
+  const candidates = narrowByName(workloads, all, word, spellings);
+  return candidates === all
+    ? findVisible(options)
+    : candidates.filter((each) => canRead(permissions, actor, each)).toSorted(byName);
 }
 
 /**
@@ -210,18 +227,22 @@ function findByFullName(
 
 function findByName(options: SecretsOptions, target: string, permission: Permission): SyncedSecret {
   const { cluster, name } = locateName(noFocus, target);
-  const visible = findVisible(options).filter(
-    (each) => cluster === undefined || locate(noFocus, each).cluster === cluster,
-  );
+  const isInCluster = (each: SyncedSecret): boolean =>
+    cluster === undefined || locate(noFocus, each).cluster === cluster;
   const matches = matchName(
-    visible.map((each) => nameableOf(options, each)),
+    findCandidates(options, name, secretFirst.flat())
+      .filter(isInCluster)
+      .map((each) => nameableOf(options, each)),
     name,
     secretFirst,
   );
   // If several ExternalSecrets read the path, prefer the one with the same name as the path.
   const namesake = matches.find(({ of, path }) => path && formatPlainName(of.secret) === lowerCase(path));
   const [first] = matches;
-  if (first === undefined) throw missingSecretError({ ...options, visible }, target, permission);
+  if (first === undefined) {
+    const visible = findVisible(options).filter(isInCluster);
+    throw missingSecretError({ ...options, visible }, target, permission);
+  }
   const names = new Set(
     matches.map(({ of }) => qualifiedName({ cluster, name: formatPlainName(of.secret) })),
   );

@@ -17,9 +17,10 @@ import { quoteIfWord } from '../../../core/text.ts';
 import { isPasswordLike } from '../../../core/value-shapes.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { appliesInCluster, type FreezeScope, scopeParts } from '../../../engine/permissions/freeze-scope.ts';
+import { narrowByName } from '../../../engine/permissions/name-candidates.ts';
 import { readingsOf } from '../../../engine/permissions/name-readings.ts';
 import { compilePattern } from '../../../engine/permissions/patterns.ts';
-import { mayBeCalled, scopeSpellings, spellNames } from '../../../engine/permissions/secret-names.ts';
+import { scopeSpellings, spellNames } from '../../../engine/permissions/secret-names.ts';
 import { unsupportedPathsOf } from '../../../engine/permissions/unsupported-paths.ts';
 import {
   nameableOf,
@@ -66,7 +67,12 @@ export function userOfScope(scope: FreezeScope): Actor | undefined {
 
 /** Finds the secrets in a scope that the actor may see, in one mount. */
 export function selectSecrets(context: RequestContext, scope: FreezeScope): readonly SelectedSecret[] {
-  return selectAmong(context, context.secrets.all(), scope);
+  return selectAmong(context, context.secrets.candidatesFor(wordOf(scope), scopeSpellings), scope);
+}
+
+/** Empty for a pattern, which may match any name. */
+function wordOf(scope: FreezeScope): string {
+  return scope.includes('*') ? '' : lowerCase(scopeParts(scope).pattern);
 }
 
 export function emptyScopeError(scope: FreezeScope): ChatelaineError {
@@ -153,10 +159,17 @@ export function countHiddenSecrets(
     ...roles.map(credentialsPath),
   ];
   const covered = new Set(selected.flatMap(valuesOf));
-  const visible = new Set(context.secrets.all());
-  const hidden = context.secretSync.externalSecrets().filter((each) => !visible.has(each));
+  const { secrets, secretSync, workloads } = context;
   const uncovered = scopes
-    .flatMap((scope) => selectAmong(context, hidden, scope))
+    .flatMap((scope) => {
+      const visible = new Set(secrets.candidatesFor(wordOf(scope), scopeSpellings));
+      const all = narrowByName(workloads, secretSync.externalSecrets(), wordOf(scope), scopeSpellings);
+      return selectAmong(
+        context,
+        all.filter((each) => !visible.has(each)),
+        scope,
+      );
+    })
     .filter(
       (each) =>
         valuesOf(each).length === 0 ||
@@ -183,13 +196,10 @@ function selectAmong(
     return all.filter((each) => visibleToUser.has(each)).map(selectWholeSecret);
   }
   const pattern = patternOf(scope);
-  const word = scope.includes('*') ? '' : lowerCase(scopeParts(scope).pattern);
   const isSelected = (path: string): boolean => pattern.test(path) || pattern.test(`${vault.mount}/${path}`);
   return all.flatMap((secret): readonly SelectedSecret[] => {
     if (!isInScopeCluster(scope, locate(noFocus, secret).cluster)) return [];
     const nameable = nameableOf({ workloads, mount: vault.mount }, secret);
-    const hasOnlyNames = (secret.staticRoles ?? secret.unsupportedReads) === undefined;
-    if (hasOnlyNames && !mayBeCalled(nameable, word)) return [];
     const names = spellNames(nameable, scopeSpellings).filter(({ text }) => pattern.test(text));
     const everything = selectWholeSecret(secret);
     if (names.some(({ path }) => path === undefined)) return [everything];

@@ -1,5 +1,6 @@
 /** Records each Secret of one mount that loses its ExternalSecret while a workload uses it, until that is repaired. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { usersOfOrphan } from '../../changes/orphans/read.ts';
 import { type OrphanedSecret, orphanedSecrets } from '../../changes/orphans/record.ts';
 import type { Call } from '../../core/async/call.ts';
@@ -96,8 +97,9 @@ export class OrphanWatch {
 
   #track(): void {
     const readers = this.#options.ports.secretSync.externalSecrets();
-    if (readers === this.#tracked) return;
+    const before = this.#tracked;
     this.#tracked = readers;
+    if (before !== undefined && haveSameSources(before, readers)) return;
     for (const key of this.#sources.keys()) this.#missed.add(key);
     for (const [key, writers] of Map.groupBy(readers, (each) => `${each.namespace}/${each.targetSecret}`)) {
       this.#missed.delete(key);
@@ -146,8 +148,10 @@ export class OrphanWatch {
       await records.of(orphanedSecrets).forget(each, call);
       stored.delete(key);
       // An ExternalSecret that is restored, and deleted again before it has synced, orphans the Secret again.
-      if (!this.#sources.has(key) && ports.secretSync.externalSecret(readerOf(each.record)))
+      if (!this.#sources.has(key) && ports.secretSync.externalSecret(readerOf(each.record))) {
         this.#sources.set(key, each.record);
+        this.#tracked = undefined;
+      }
     }
   }
 
@@ -198,6 +202,17 @@ function sourceOf(writers: readonly SyncedSecret[]): Source | undefined {
       isKept: synced.every(({ isOrphan, merges }) => isOrphan ?? merges),
     }
   );
+}
+
+/** Most changes to the list are refreshes, after which thousands of sources needn't be worked out again. */
+function haveSameSources(before: readonly SyncedSecret[], after: readonly SyncedSecret[]): boolean {
+  if (before === after) return true;
+  const isSame = (each: SyncedSecret, at: number): boolean => {
+    if (each === before[at]) return true;
+    const source = sourceOf([each]);
+    return source !== undefined && isDeepStrictEqual(source, sourceOf(before.slice(at, at + 1)));
+  };
+  return before.length === after.length && after.every(isSame);
 }
 
 /** If no container requires the Secret, any start counts: the pod no longer has the old value, and a restart costs nothing. */

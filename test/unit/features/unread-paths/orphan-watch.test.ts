@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { keylessRecordStore } from '../../../../src/app/signing-keys.ts';
 import { planContextOf } from '../../../../src/changes/delivery/plan/context.ts';
 import { readOrphans } from '../../../../src/changes/orphans/read.ts';
@@ -147,6 +147,33 @@ test('an app that is removed with its secret leaves no record', async () => {
 
 test('an ExternalSecret that never synced leaves no record', async () => {
   expect(await (await openPruned({ secret: { refreshTime: undefined } })).stored()).toEqual([]);
+});
+
+test('an ExternalSecret that syncs for the first time, and is then pruned, leaves a record', async () => {
+  const { cluster, check, prune, stored } = await openSharedToken({ secret: { refreshTime: undefined } });
+  cluster.add(lights());
+  await check();
+  prune();
+  await check();
+  expect(await stored()).toEqual(['lights']);
+});
+
+test('an ExternalSecret that writes another Secret now leaves a record of the first', async () => {
+  const { cluster, check, stored } = await openSharedToken();
+  cluster.add(lights({ targetSecret: 'renamed' }));
+  await check();
+  expect(await stored()).toEqual(['lights']);
+});
+
+test('a refresh doesn’t make the watch look at the other ExternalSecrets again', async () => {
+  const { cluster, check } = await openSharedToken();
+  const other = externalSecret('hub/other', ['hub/other']);
+  cluster.add(other);
+  await check();
+  const reads = vi.spyOn(other, 'reads', 'get');
+  cluster.add(lights({ refreshTime: new Date().toISOString() }));
+  await check();
+  expect(reads).not.toHaveBeenCalled();
 });
 
 test.each([

@@ -359,7 +359,7 @@ export class SecretIndex {
 
   #hasOtherSources(summary: SecretSummary): boolean {
     const layoutOf = (store: StoreRef): ReturnType<LayoutLookup> =>
-      layoutInOwnVault(this.#stores.get(storeKey(store, summary.name.namespace)), this.#identity);
+      this.layoutOf(store, summary.name.namespace);
     return valueReferences(summary, layoutOf).some((reference) => {
       const alone = { ...summary, references: [reference], referencesWithMetadata: undefined };
       const resolved = resolveSecret(alone, layoutOf, { mount: this.#identity.mount });

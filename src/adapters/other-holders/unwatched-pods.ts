@@ -7,6 +7,7 @@ import { isFixedAtStart, readsAnyKey, type WorkloadKind } from '../../core/ports
 import type { Reason } from '../../core/reasons/reason.ts';
 import { oneLine } from '../../core/sanitize.ts';
 import { listOf, StringMap } from '../clients/kubernetes/fields.ts';
+import { parseManifest } from '../clients/kubernetes/parse-manifest.ts';
 import { ownerOfReplicaSet, rolloutHashLabel } from '../workloads/pod.ts';
 import { PodSpec, secretReferencesOf } from '../workloads/pod-spec.ts';
 import { agentReadsOf } from '../workloads/vault-agent.ts';
@@ -24,15 +25,18 @@ const Owner = z.object({
 
 type Owner = z.infer<typeof Owner>;
 
-const Pod = z.object({
-  metadata: z.object({
-    creationTimestamp: z.string().nullish(),
-    deletionTimestamp: z.string().nullish(),
-    labels: StringMap,
-    annotations: StringMap,
-    ownerReferences: listOf(Owner),
-  }),
-});
+const Pod = z
+  .object({
+    metadata: z.object({
+      creationTimestamp: z.string().nullish(),
+      deletionTimestamp: z.string().nullish(),
+      labels: StringMap,
+      annotations: StringMap,
+      ownerReferences: listOf(Owner),
+    }),
+  })
+  .optional()
+  .catch(undefined);
 
 interface PodFacts {
   readonly createdAt: number;
@@ -55,7 +59,7 @@ function summarisePod(object: unknown): PodSummary {
     readonly metadata?: PodSummary['metadata'] | null;
     readonly spec?: unknown;
   };
-  const parsed = Pod.safeParse(object).data?.metadata;
+  const parsed = parseManifest(Pod, object)?.metadata;
   return {
     metadata: { namespace: raw.metadata?.namespace, name: raw.metadata?.name },
     facts: parsed && {

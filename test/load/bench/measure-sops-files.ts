@@ -9,10 +9,10 @@ import type { SlackStandIn } from '../../../playground/slack/stand-in.ts';
 import { homelab } from '../../../playground/vault/seed.ts';
 import { ask, askOften } from './ask.ts';
 import { syntheticPaths } from './measure-inventory.ts';
-import { milliseconds, type Row } from './report.ts';
+import { judge, milliseconds, type Row } from './report.ts';
 import { sampleSize } from './sample-size.ts';
 import type { Child } from './start-child.ts';
-import { median } from './statistics.ts';
+import { median, pairedRatio } from './statistics.ts';
 import { withBot } from './with-bot.ts';
 
 const warmLists = 30;
@@ -20,7 +20,10 @@ const warmLists = 30;
 export async function measureSopsFiles(bundle: string): Promise<readonly Row[]> {
   const rows: Row[] = [];
   for (const size of [10, sampleSize(1_000, 100)]) {
-    const { first, complete, coldRequests, warm, warmRequests, cpuRatio } = await sampleList(bundle, size);
+    const { first, complete, coldRequests, warm, warmRequests, toNone, toSecrets } = await sampleList(
+      bundle,
+      size,
+    );
     rows.push(
       {
         what: `/secret list with ${size} SOPS files, cold`,
@@ -32,12 +35,8 @@ export async function measureSopsFiles(bundle: string): Promise<readonly Row[]> 
         target: '≤ 1 request',
         met: warmRequests <= 1,
       },
-      {
-        what: '  CPU time, relative to as many ExternalSecrets',
-        measured: cpuRatio.toFixed(2),
-        target: '≤ 1.1',
-        met: cpuRatio <= 1.1,
-      },
+      judge('  CPU time, relative to no SOPS files', toNone, 1.1),
+      judge('  CPU time, relative to as many ExternalSecrets', toSecrets, 1.1),
     );
   }
   return rows;
@@ -74,7 +73,8 @@ function sampleList(bundle: string, size: number) {
     requests = 0;
     for (let round = 0; round < warmLists; round += 1) await ask(slack, '/secret list');
     const warmRequests = requests / warmLists;
-    return { ...cold, warm, warmRequests, cpuRatio: await compareCpu(bundle, size, { slack, bot }) };
+    const toNone = await compareCpu(bundle, 0, { slack, bot });
+    return { ...cold, warm, warmRequests, toNone, toSecrets: await compareCpu(bundle, size, { slack, bot }) };
   });
 }
 
@@ -83,7 +83,7 @@ interface Running {
   readonly bot: Child;
 }
 
-/** The two bots take turns, so that other load affects them alike. */
+/** The other bot has `size` more ExternalSecrets, and no files. The two take turns, so that other load affects them alike. */
 function compareCpu(bundle: string, size: number, withFiles: Running): Promise<number> {
   const options = {
     gitSeed: seedWithSopsFiles(0),
@@ -92,17 +92,22 @@ function compareCpu(bundle: string, size: number, withFiles: Running): Promise<n
   };
   return withBot(bundle, options, async ({ slack }, bot) => {
     await askOften(slack, '/secret list', 2 * warmLists);
-    const ratios: number[] = [];
-    for (let round = 0; round < warmLists; round += 1)
-      ratios.push((await cpuOfList(withFiles)) / (await cpuOfList({ slack, bot })));
-    return median(ratios);
+    const [ours, theirs] = [[], []] as [number[], number[]];
+    for (let round = 0; round <= warmLists; round += 1) {
+      ours.push(await cpuBeforeList(withFiles));
+      theirs.push(await cpuBeforeList({ slack, bot }));
+    }
+    return pairedRatio(differences(ours), differences(theirs));
   });
 }
 
-async function cpuOfList({ slack, bot }: Running): Promise<number> {
+/** A list counts until the next one starts, because the bot still reads responses after its answer. */
+async function cpuBeforeList({ slack, bot }: Running): Promise<number> {
   const before = bot.cpuMs();
   await ask(slack, '/secret list');
-  // The bot still reads Slack's response, and the Git host's.
-  await sleep(25);
-  return bot.cpuMs() - before;
+  return before;
+}
+
+function differences(readings: readonly number[]): readonly number[] {
+  return readings.slice(1).map((each, at) => each - (readings[at] ?? Number.NaN));
 }

@@ -48,6 +48,8 @@ export class OperatorHealth {
   readonly #sources: HealthSources;
   /** Parsing the times of 10,000 ExternalSecrets for every check would be most of an idle bot's work. */
   readonly #schedules = new WeakMap<SyncedSecret, Schedule>();
+  /** By cached list, so that a command on one secret doesn't go through all the others. */
+  readonly #overall = new WeakMap<readonly SyncedSecret[], Schedule>();
   /** When the controller was first seen to be down, and the last refresh at that time. */
   #stop: { readonly at: number; readonly lastRefresh: number } | undefined;
   readonly #lastSeen = new Map<OperatorDeployment['part'], OperatorDeployment>();
@@ -63,12 +65,9 @@ export class OperatorHealth {
     const { index, isCurrent, clock } = this.#sources;
     if (!isCurrent()) return [];
     const secrets = index.unsorted();
-    let [lastRefresh, firstDue] = [0, Number.POSITIVE_INFINITY];
-    for (const secret of secrets) {
-      const { refreshedAt, dueAt } = this.#scheduleOf(secret);
-      lastRefresh = Math.max(lastRefresh, refreshedAt);
-      firstDue = Math.min(firstDue, dueAt);
-    }
+    const { refreshedAt: lastRefresh, dueAt: firstDue } = this.#overall.getOrInsertComputed(secrets, () =>
+      this.#combinedSchedule(secrets),
+    );
     const now = clock.now();
     const limit = now - (now - lastRefresh > stalledMs ? stalledMs : backlogMs);
     const overdue = firstDue < limit ? secrets.filter((each) => this.#scheduleOf(each).dueAt < limit) : [];
@@ -86,6 +85,17 @@ export class OperatorHealth {
         controllers: controllers.map((each) => ({ ...each, usualReplicas: this.#usualReplicasOf(each) })),
       },
     ];
+  }
+
+  /** The last refresh of any ExternalSecret, and the first that is due. */
+  #combinedSchedule(secrets: readonly SyncedSecret[]): Schedule {
+    let [refreshedAt, dueAt] = [0, Number.POSITIVE_INFINITY];
+    for (const secret of secrets) {
+      const own = this.#scheduleOf(secret);
+      refreshedAt = Math.max(refreshedAt, own.refreshedAt);
+      dueAt = Math.min(dueAt, own.dueAt);
+    }
+    return { refreshedAt, dueAt };
   }
 
   #usualReplicasOf({ namespace, name, desired }: OperatorDeployment): number | undefined {

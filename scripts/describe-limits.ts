@@ -68,6 +68,12 @@ const userLimits: readonly Limit[] = [
     duration,
   ],
   ['Wait for a read that decides a change', 'src/core/async/decision.ts', 'decisionTimeoutMs', duration],
+  [
+    'Wait of the CLI or MCP server for more of a cluster’s objects',
+    'src/app/run/runner.ts',
+    'maxSilenceMs',
+    duration,
+  ],
   ['New keys in one pull request', 'src/keys/values/sources.ts', 'maxNewKeys', number],
   [
     'Manifests in a pull request that you have edited',

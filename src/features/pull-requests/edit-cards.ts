@@ -82,7 +82,8 @@ const pastedValue = [
 function setCommand(path: string, { key, section }: SetValue): string {
   const read = String.raw`printf 'Paste ${key}, then press Ctrl-D: '; IFS= read -rs -d $'\4' V; echo`;
   const encode = `jq -Rs '${pastedValue}${section === 'data' ? ' | @base64' : ''}'`;
-  return `(${read}; printf %s "$V" | ${encode} | sops set --value-stdin ${path} '["${section}"]["${key}"]')`;
+  const set = `sops set --value-stdin ${path} '["${section}"]["${key}"]'`;
+  return `(${read}; printf %s "$V" | ${encode} | ${set})`;
 }
 
 const valueAdvice =

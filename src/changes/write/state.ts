@@ -74,6 +74,8 @@ export const versionFields = {
   hasNoDefaultUndo: z.literal(true).optional(),
   /** It only changes the result's advice. */
   undoRestoresLeak: z.literal(true).optional(),
+  /** Set if an ExternalSecret names a key that the write creates. It only changes the result's advice. */
+  undoBreaksSync: z.literal(true).optional(),
   /** Set if the write replaces a leaked value, which mustn't wait for a slow check. */
   replacesLeak: z.literal(true).optional(),
   /** The written keys whose old values may contain another key's leaked value. */

@@ -133,7 +133,18 @@ export function rollBackAction(
 function noWayBackLines(state: VersionState): readonly Text[] {
   const isLeaked = state.undoRestoresLeak && state.restores === undefined && isValueSuspect(state);
   const advice = isLeaked ? ['The old value has leaked, so set a working one instead of going back.'] : [];
-  return [...advice, ...lostVersionLines(state)];
+  const { target, properties } = state;
+  const again = botCommand('secret set', { target, properties: properties.map(({ name }) => name) });
+  const repair =
+    state.undoBreaksSync && isValueSuspect(state)
+      ? [
+          [
+            'The ExternalSecret can’t sync without this key, so don’t undo the change. To correct the value, run ',
+            again,
+          ],
+        ]
+      : [];
+  return [...advice, ...repair, ...lostVersionLines(state)];
 }
 
 function lostVersionLines({ destroysPrevious, dropsWorking, write }: VersionState): readonly Text[] {
@@ -152,7 +163,8 @@ function rollBackActions(state: VersionState): readonly Action[] {
   return state.before > 0 &&
     state.restores === undefined &&
     !state.destroysPrevious &&
-    !state.undoRestoresLeak
+    !state.undoRestoresLeak &&
+    !state.undoBreaksSync
     ? [rollBackAction(state, 'Undo', versionToUndoTo(state))]
     : [];
 }

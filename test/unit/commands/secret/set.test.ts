@@ -5,6 +5,7 @@ import type { ValueOutcome } from '../../../../src/keys/values/request.ts';
 import { leaveReceipt } from '../../../support/by-hand.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
+import { rejectNewValues } from '../../../support/fake-worker.ts';
 import { type Harness, mediaPerson, openHarness, shownText } from '../../../support/harness.ts';
 import { expectUntouched, wordsOf } from '../../../support/read-card.ts';
 
@@ -232,4 +233,18 @@ describe('secret set without a page', () => {
     const { custom } = await harness.vault.metadata('media/jellyfin' as never);
     expect(custom['chatelaine-versions']).toMatch(/v10=\?\|.*v9=U0ADMIN\|.*v8=U0ADMIN\|/);
   }, 20_000);
+});
+
+test.each([
+  ['DB_PORT', 'secret set media/jellyfin DB_PORT'],
+  ['api-key', 'secret undo media/jellyfin'],
+])('an app that crashes with an entered %s only gets an undo that can sync', async (key, advice) => {
+  const harness = openHarness({ page: true });
+  harness.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin#api-key', `media/jellyfin#${key}`]));
+  harness.cluster.run(workload('media/jellyfin'));
+  rejectNewValues(harness, 'media/jellyfin', key);
+  await bring(harness, await linkFor(harness, `secret set media/jellyfin ${key}`));
+  await expect.poll(() => harness.messages[0]?.at(-1)?.state).toBe('failure');
+  const commands = shownText(harness.messages[0].at(-1)).match(/secret (?:set \S+ \S+|undo \S+)/g);
+  expect([...new Set(commands)]).toEqual([advice]);
 });

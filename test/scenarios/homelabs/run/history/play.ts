@@ -246,14 +246,14 @@ class Player {
     return (fates[twist] ?? merge)();
   }
 
-  /** The first value that the key gets from now on is a bad one. */
+  /** The next value that replaces the key's is a bad one. */
   #crashOnNextValue(key: string): void {
     const { kubernetes, historyOf } = this.#mocks;
     const versions = historyOf(this.#target).length;
     const old = historyOf(this.#target).at(-1)?.[key];
     const crashes = (values: Readonly<Record<string, string>>): boolean => {
       const bad = historyOf(this.#target)[versions]?.[key];
-      return bad !== undefined && bad !== old && Object.values(values).includes(bad);
+      return old !== undefined && bad !== undefined && bad !== old && Object.values(values).includes(bad);
     };
     kubernetes.setBehavior(this.#target, { crashes });
   }

@@ -21,6 +21,7 @@ const found = [
   'flux; wiki (); without a secret; new JWT_SECRET [key added]; leaked JWT_SECRET',
   'flux; wiki (); without a secret; new JWT_SECRET; remove [reverted]; new COOKIE_SECRET',
   'argocd; wiki (); without a secret; new JWT_SECRET; remove [reverted]; leaked JWT_SECRET',
+  'argocd; wiki (); not in Git; new DB_PORT [held]; new DB_PORT [key renamed] +offer',
 ];
 
 test('the advice works in a fixed sample of generated histories', async () => {

@@ -1,6 +1,6 @@
 /** Keeps the Slack message of each stored proposal up to date. */
 
-import type { Call } from '../../../core/async/call.ts';
+import { type Call, within } from '../../../core/async/call.ts';
 import { fallBackTo } from '../../../core/async/interruption.ts';
 import { type Card, replyFor } from '../../../core/cards/card.ts';
 import { ChatelaineError, fallBackOn, isKnownError } from '../../../core/errors.ts';
@@ -15,6 +15,8 @@ type MessageOptions = Pick<
   ProposalWatchOptions,
   'surface' | 'gitops' | 'operations' | 'role' | 'fleet' | 'alertsChannel'
 >;
+
+const endHoldTimeoutMs = 10_000;
 
 export class ProposalMessages {
   readonly #options: MessageOptions;
@@ -69,17 +71,19 @@ export class ProposalMessages {
     return surface.show(place, this.#fullCard(record, card), call, `${id} ${event}`).catch(ignoreRefusal);
   }
 
+  /** Posts the separate message about a held merge, or finds it if it was posted before. */
+  async postHold(record: ProposalRecord, card: Card, call: Call): Promise<MessageRef> {
+    return (await this.post(record, card, 'is held', call)) ?? { surface: 'none' };
+  }
+
   /** An outage of Slack mustn't keep an approved merge on hold, so a failed edit is only left in the surface's queue. */
-  async updateHoldMessage(record: ProposalRecord, card: Card, call: Call): Promise<void> {
-    if (record.holdMessage === undefined) return;
-    await this.#options.surface
-      .update(
-        record.holdMessage,
-        this.#fullCard(record, card),
-        { final: false, reopen: true, isUrgent: true },
-        call,
-      )
-      .catch(fallBackTo(undefined, call));
+  async endHold(record: ProposalRecord, card: Card, call: Call): Promise<void> {
+    const update = async (limited: Call): Promise<void> => {
+      const message = record.holdMessage ?? (await this.postHold(record, card, limited));
+      const options = { final: false, reopen: true, isUrgent: true };
+      await this.#options.surface.update(message, this.#fullCard(record, card), options, limited);
+    };
+    await within(call, endHoldTimeoutMs, 'updating a message', update).catch(fallBackTo(undefined, call));
   }
 
   #fullCard({ actor, requestId, view }: ProposalRecord, card: Card): Card {

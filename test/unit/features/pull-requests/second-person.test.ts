@@ -4,6 +4,7 @@ import { BranchName } from '../../../../src/core/names/git.ts';
 import type { CardChange } from '../../../../src/core/ports/surface.ts';
 import type { Role } from '../../../../src/engine/leader-election.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
+import { fault } from '../../../support/fake-vault.ts';
 import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { type GitHarness, openGitHarness, readByName } from '../../../support/git-harness.ts';
 import { admin, grant, shownText, syncPerson } from '../../../support/harness.ts';
@@ -262,6 +263,45 @@ test.each(['ada', 'kim'])(
     expect(harness.vault.secrets.has('media/jellyseerr')).toBe(false);
   },
 );
+
+test('a request that waits for a value ends once its secret has been removed, together with the path', async () => {
+  const harness = await proposed('secret new media/jellyfin DB_PORT --category application');
+  harness.gitHost.merge(1);
+  await harness.follow(() => titleOf(harness).includes('needs a value'));
+  harness.gitHost.put('kubernetes/apps/media/jellyfin/app/externalsecret.yaml', readByName);
+  await harness.vault.deleteVersions('media/jellyfin', [7]);
+  await harness.follow(() => !titleOf(harness).includes('needs a value'));
+  expect(titleOf(harness)).toContain('no longer in main');
+});
+
+test('a key that a held merge has put into Git leads to the approval, and not to `set`', async () => {
+  const line = 'secret new media/jellyfin DB_PORT --category application';
+  const harness = await proposed(line);
+  harness.gitHost.merge(1, 'ada');
+  expect(shownText(await harness.ask(line))).toContain('until someone else approves pull request #1');
+});
+
+test('the notice of a held merge ends, although Slack’s responses to it were lost', async () => {
+  const notices = new Map<string, object>();
+  const loseResponses = (surface) => ({
+    ...surface,
+    async show(place, card, call, name) {
+      if (!name?.endsWith('is held')) return surface.show(place, card, call, name);
+      if (!notices.has(name)) notices.set(name, await surface.show(place, card, call, name));
+      if (card.state === 'warning') throw fault('slack-unreachable');
+      return notices.get(name);
+    },
+  });
+  const harness = await proposed(add, {
+    through: (port, target) => (port === 'surface' ? loseResponses(target) : target),
+  });
+  harness.gitHost.merge(1, 'ada');
+  applied(harness);
+  await harness.follow(() => notices.size > 0);
+  harness.gitHost.approveByComment('kim');
+  await harness.follow(() => cardOf(harness).state === 'success');
+  expect(plainText(harness.messages[1].at(-1).title)).toContain('no longer on hold');
+});
 
 test('the old values of an app are still found while its pull request waits', async () => {
   const harness = await proposed('secret new media/jellyseerr SESSION_SECRET');

@@ -49,14 +49,19 @@ export async function awaitValues(
     await messages.show(record, awaitingVaultCard(record.progress, outage), call);
     return undefined;
   }
-  const missing = (await missingValues(vault, record, call)) ?? [];
-  if (missing.length === 0) return (await isUnconfirmed(context)) ? undefined : stored;
-  if (missing.length === userProvidedNames(record.sources).length && (await wasTakenBack(context, commit))) {
+  const missing = await missingValues(vault, record, call);
+  // The removal of the secret may have deleted its path.
+  const hasNoValue =
+    missing === undefined ||
+    (missing.length > 0 && missing.length === userProvidedNames(record.sources).length);
+  if (hasNoValue && (await wasTakenBack(context, commit))) {
     const card = abandonedMergeCard(record.progress, revertedMerge(context.gitHost.base), undefined);
     await messages.showFinal(record, card, call);
     await context.gitops.proposals.forget(stored, call);
     return undefined;
   }
+  if (missing === undefined || missing.length === 0)
+    return (await isUnconfirmed(context)) ? undefined : stored;
   await ((await ensureDeployed(context, commit)) ? askForValues(context, missing) : showDeploying(context));
   return undefined;
 }

@@ -84,7 +84,7 @@ export async function awaitApprovedMerge(
     await recordUnapprovedMerge(context.records, unapproved, call);
   }
   if (record.edit === undefined) await discardRebase(context);
-  await context.messages.updateHoldMessage(record, endedHoldNotice(progress, 'released'), call);
+  if (merge.isHeld) await context.messages.endHold(record, endedHoldNotice(progress, 'released'), call);
   const {
     revised: _summary,
     unapproved: _head,
@@ -251,7 +251,7 @@ async function holdMerge(
   const { expiresAt } = held;
   const progress = revisedProgress(held);
   if ((isHeld && isDueToExpire(context, held)) || problem.isFinal === true) {
-    await messages.updateHoldMessage(held, endedHoldNotice(progress, 'abandoned'), call);
+    if (isHeld) await messages.endHold(held, endedHoldNotice(progress, 'abandoned'), call);
     await messages.showFinal(
       held,
       abandonedMergeCard(progress, problem, problem.isFinal ? undefined : await destroyAdvice(context, held)),
@@ -259,13 +259,14 @@ async function holdMerge(
     );
     return gitops.proposals.forget(stored, call);
   }
+  // The hold is saved first, so that commands obey it once it is shown, and a lost response leaves no notice behind.
+  const isSaved = JSON.stringify(held) === JSON.stringify(stored.record);
+  const saved = isSaved ? stored : await gitops.proposals.change(stored, held, call);
+  if (saved === undefined) return;
   await messages.show(held, heldMergeCard(progress, problem, expiresAt), call);
-  const holdMessage = isHeld
-    ? held.holdMessage
-    : await messages.post(held, heldMergeNotice(progress, problem), 'is held', call);
-  const updated = { ...held, holdMessage };
-  if (JSON.stringify(updated) !== JSON.stringify(stored.record))
-    await gitops.proposals.change(stored, updated, call);
+  if (held.holdMessage !== undefined) return;
+  const holdMessage = await messages.postHold(held, heldMergeNotice(progress, problem), call);
+  await gitops.proposals.change(saved, { ...held, holdMessage }, call);
 }
 
 /**

@@ -269,7 +269,7 @@ test('a request that waits for a value ends once its secret has been removed, to
   harness.gitHost.merge(1);
   await harness.follow(() => titleOf(harness).includes('needs a value'));
   harness.gitHost.put('kubernetes/apps/media/jellyfin/app/externalsecret.yaml', readByName);
-  await harness.vault.deleteVersions('media/jellyfin', [7]);
+  harness.vault.fails.set('keys', fault('vault-deleted'));
   await harness.follow(() => !titleOf(harness).includes('needs a value'));
   expect(titleOf(harness)).toContain('no longer in main');
 });

@@ -152,9 +152,13 @@ function unknownKeys(
     if (meant !== undefined)
       return { problem: `${where} has no key with that name`, next: `Did you mean ${meant}?` };
     const known = keys.filter((name) => all.includes(name));
+    const enter =
+      known.length === 0 && all.length > 1
+        ? chooseKeyAdvice(secret.name, 'set', all)
+        : say`To enter a value, run ${suggest('secret set', { target: secret.name, properties: known })}.`;
     return {
       problem: `${where} has no key with ${keys.length === 1 ? 'that name' : 'one of those names'}`,
-      next: say`${suggestKeys(unknown, all)}${adviceIfValue(actor)} To enter a value, run ${suggest('secret set', { target: secret.name, properties: known })}. To add a new key, run ${suggestNewKey(secret, action, 'KEY')}`,
+      next: say`${suggestKeys(unknown, all)}${adviceIfValue(actor)} ${enter} To add a new key, run ${suggestNewKey(secret, action, 'KEY')}`,
     };
   }
   return {

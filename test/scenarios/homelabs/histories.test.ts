@@ -22,6 +22,7 @@ const found = [
   'flux; wiki (); without a secret; new JWT_SECRET; remove [reverted]; new COOKIE_SECRET',
   'argocd; wiki (); without a secret; new JWT_SECRET; remove [reverted]; leaked JWT_SECRET',
   'argocd; wiki (); not in Git; new DB_PORT [held]; new DB_PORT [key renamed] +offer',
+  'flux; wiki (); with its secret; set JWT_SECRET',
 ];
 
 test('the advice works in a fixed sample of generated histories', async () => {

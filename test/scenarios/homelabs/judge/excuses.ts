@@ -28,6 +28,12 @@ const excuses: readonly Excuse[] = [
       Object.keys(state.vault).length > 0 &&
       message.text.includes('was written after the removal was requested'),
   },
+  {
+    why: 'Only a person can repair a crashing app if every earlier version lacks a key that Git now names.',
+    fault: "J: the advice doesn't close what",
+    holds: ({ message, state }) =>
+      !state.arePodsReady && !state.hasWayBack && message.text.includes('is failing'),
+  },
 ];
 
 export function excuseFor(finding: Finding): string | undefined {

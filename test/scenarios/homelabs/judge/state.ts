@@ -25,13 +25,15 @@ export interface State {
   readonly isDeployed: boolean;
   readonly isFailing: boolean;
   readonly arePodsReady: boolean;
+  /** Whether an earlier version has other values, and every key that Git names. */
+  readonly hasWayBack: boolean;
   /** The values that the running containers started with. */
   readonly inPods: readonly string[];
   readonly pulls: Readonly<Record<number, 'open' | 'closed' | 'held' | 'merged' | 'reverted'>>;
 }
 
 export function readState(
-  { vault, kubernetes }: Mocks,
+  { vault, kubernetes, historyOf }: Mocks,
   git: Git,
   { namespace, apps: [app] }: History,
 ): State {
@@ -66,6 +68,9 @@ export function readState(
       (live === undefined || isSynced || ready?.status === 'False'),
     isFailing: ready?.status === 'False',
     arePodsReady: kubernetes.objects('Pod', namespace).every(isReady),
+    hasWayBack: historyOf(path).some(
+      (values) => !isDeepStrictEqual(values, valuesAt(path)) && (named ?? []).every((key) => key in values),
+    ),
     inPods: kubernetes.valuesOf(`${namespace}/${app.name}`),
     pulls: Object.fromEntries(
       git.pullsOf(namespace).map(({ number, state, merged, reviews, comments }) => {

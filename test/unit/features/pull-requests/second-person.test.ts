@@ -303,6 +303,17 @@ test('the notice of a held merge ends, although Slack’s responses to it were l
   expect(plainText(harness.messages[1].at(-1).title)).toContain('no longer on hold');
 });
 
+test('a closed pull request isn’t listed while Slack has yet to take the reply about it', async () => {
+  const reply = () => Promise.reject(fault('slack-unreachable'));
+  const harness = await proposed(add, {
+    through: (port, target) => (port === 'surface' ? { ...target, reply } : target),
+  });
+  expect(shownText(await harness.ask('secret status media/jellyfin'))).toContain('#1');
+  await harness.gitHost.closeProposal(1);
+  await harness.follow(() => titleOf(harness).includes('was not added'));
+  expect(shownText(await harness.ask('secret status media/jellyfin'))).not.toContain('#1');
+});
+
 test('the old values of an app are still found while its pull request waits', async () => {
   const harness = await proposed('secret new media/jellyseerr SESSION_SECRET');
   harness.vault.put('old/jellyseerr', { SESSION_SECRET: 'x' });

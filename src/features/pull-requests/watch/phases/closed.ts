@@ -24,8 +24,13 @@ export async function endClosedProposal(context: PhaseContext): Promise<void> {
   // The card says who closed the pull request: the bot if the proposal has expired, and otherwise a person.
   const isExpired = Date.parse(record.expiresAt) <= clock.now();
   const card = closedCard(progress, isExpired ? record.expiresAt : undefined, record.edit !== undefined);
+  // Slack may be slow, and `status` and `todo` mustn't list the pull request in the meantime.
+  const closed = record.progress.closed
+    ? stored
+    : await gitops.proposals.change(stored, { ...record, progress }, call);
+  if (closed === undefined) return;
   await messages.showFinal(record, card, call);
-  await gitops.proposals.forget(stored, call);
+  await gitops.proposals.forget(closed, call);
 }
 
 /** Marks the proposal as closed, so that its card no longer waits for an approval. */

@@ -29,8 +29,12 @@ export function setNight(release: Document, when: 'now' | 'later'): void {
 export async function schedule(loop: Loop, apps: readonly App[]): Promise<void> {
   for (const { id } of apps) {
     const command = `/secret policy ${id} TOKEN --location vault-only --every 90d --auto`;
-    const { state, text } = await teamChat(loop).ask(command);
-    expect(state, text).toBe('success');
+    const chat = teamChat(loop);
+    const answer = await chat.ask(command);
+    // This answer about a mounted file isn't saved, so the step before the upgrade has to record one.
+    if (answer.state === 'info') await chat.press(answer, 'Continue without a restart');
+    else expect(answer.state, answer.text).toBe('success');
+    await chat.message('the schedule', ({ text }) => text.includes(`${id} will be rotated automatically`));
     const date = `chatelaine-rotated=TOKEN=2020-01-01T00:00:00Z|${people.viewer}`;
     await loop.person.type(`vault kv metadata patch -custom-metadata='${date}' kv/${id}`);
   }
@@ -43,11 +47,12 @@ export async function expectNight(
 ): Promise<void> {
   const podNames = async () => (await rereading.pods()).map(({ metadata }) => metadata.name);
   const before = await podNames();
+  const chat = openChat(slack, { user: people.admin, channel: channels.platform });
+  const earlier = new Set(chat.messages().map(({ entry }) => entry.ts));
   await beginNight();
-  const { state, text } = await openChat(slack, { user: people.admin, channel: channels.platform }).message(
+  const { state, text } = await chat.message(
     'the result of the night',
-    (shown) =>
-      shown.state !== 'working' && /scheduled/i.test(shown.text) && shown.text.includes(restarted.id),
+    (shown) => !earlier.has(shown.entry.ts) && shown.state !== 'working' && /scheduled/i.test(shown.text),
   );
   expect(state, text).toBe('success');
   for (const app of [restarted, rereading]) {

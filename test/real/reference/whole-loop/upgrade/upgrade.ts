@@ -33,6 +33,7 @@ export async function upgrade(loop: Loop): Promise<void> {
   await installPrevious(loop);
   await Promise.all(Object.values(deployed).map((app) => app.untilServing()));
 
+  await expectGreenRotation(loop);
   await expectTeamRotation(loop, recipes);
   await schedule(loop, [calendar, feeds]);
   await openLeak(loop, mail);

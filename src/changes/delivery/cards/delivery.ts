@@ -283,15 +283,19 @@ function usualRemedies(
   isFrozen: boolean,
 ): ReturnType<typeof remediesFor> {
   const repair = enterAction(state, state.target) ?? insteadOfSync?.action;
-  // An ExternalSecret that was failing before needs a repair first.
-  const wasFailing =
-    state.readers.every(({ reason }) => reason?.code === 'still-failing') && state.readers.length > 0;
-  const sync = [repair ?? (canSync(state) && !wasFailing ? syncAction(state.target, isFrozen) : [])].flat();
+  const sync = repair === undefined ? syncActions(state, isFrozen) : [repair];
   if (rollBack === undefined || !hasFailure(state) || isUndoFutile(state))
     return { lines: [], actions: sync };
   if (!isValueSuspect(state)) return { lines: [], actions: [...sync, rollBack] };
   const line = ['To go back to the previous value, run ', rollBack.command, '.'];
   return { lines: [line], actions: [rollBack, ...sync], undo: rollBack.command };
+}
+
+/** An ExternalSecret that was failing before needs a repair first. */
+function syncActions(state: TargetedDelivery, isFrozen: boolean): readonly Action[] {
+  const wasFailing =
+    state.readers.every(({ reason }) => reason?.code === 'still-failing') && state.readers.length > 0;
+  return canSync(state) && !wasFailing ? [syncAction(state.target, isFrozen)] : [];
 }
 
 function stopProblem(

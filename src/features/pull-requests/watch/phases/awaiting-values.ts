@@ -50,11 +50,7 @@ export async function awaitValues(
     return undefined;
   }
   const missing = await missingValues(vault, record, call);
-  // The removal of the secret may have deleted its path.
-  const hasNoValue =
-    missing === undefined ||
-    (missing.length > 0 && missing.length === userProvidedNames(record.sources).length);
-  if (hasNoValue && (await wasTakenBack(context, commit))) {
+  if (hasNoValue(record, missing) && (await wasTakenBack(context, commit))) {
     const card = abandonedMergeCard(record.progress, revertedMerge(context.gitHost.base), undefined);
     await messages.showFinal(record, card, call);
     await context.gitops.proposals.forget(stored, call);
@@ -64,6 +60,13 @@ export async function awaitValues(
     return (await isUnconfirmed(context)) ? undefined : stored;
   await ((await ensureDeployed(context, commit)) ? askForValues(context, missing) : showDeploying(context));
   return undefined;
+}
+
+/** `missing` is undefined if the newest version is deleted, as after the removal of the secret. */
+function hasNoValue({ sources }: StoredProposal['record'], missing: readonly KeyName[] | undefined): boolean {
+  return (
+    missing === undefined || (missing.length > 0 && missing.length === userProvidedNames(sources).length)
+  );
 }
 
 /** Whether a later commit has taken out one of the keys, or the whole ExternalSecret. Its file may only have moved. */

@@ -93,7 +93,7 @@ test('a post whose response was lost is brought up to date after the retry', asy
 
 test.each([
   ['a change is left to finish', (card) => ({ ...card, lines: ['Finish the change.'] }), 1],
-  ['nothing is left to do', (card) => card, 0],
+  ['nothing is left to do', () => undefined, 0],
 ])('without a channel, an incident after which %s', async (_, complete, posts) => {
   const { world, publisher } = openPublisher({ surface: 'none' }, complete);
   await publisher.publish(signal);

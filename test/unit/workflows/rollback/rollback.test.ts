@@ -283,6 +283,15 @@ describe('a failure during the watch', () => {
   });
 });
 
+test('a key that had no value is not rolled back, because its ExternalSecret needs it', async () => {
+  const { harness } = open();
+  harness.vault.overwrite(path, { other: canary });
+  const card = await harness.ask(rotate);
+  expect(card.state).toBe('failure');
+  expect(wordsOf(card)).toMatch(/automatically, because there is no earlier value/);
+  expect(card.actions.map(({ label }) => label)).not.toContain('Undo');
+});
+
 describe('there is no automatic rollback, but a button and a reason,', () => {
   type Setup = (harness: Harness) => void;
   const later =
@@ -311,11 +320,6 @@ describe('there is no automatic rollback, but a button and a reason,', () => {
       'if the old version is deleted',
       'has been deleted or has expired',
       later(({ vault }) => vault.store.mark(path, [7], 'deleted', 'somebody')),
-    ],
-    [
-      'if the key had no value',
-      'there is no earlier value',
-      ({ vault }) => vault.overwrite(path, { other: canary }),
     ],
     [
       'if someone else may have written the version',

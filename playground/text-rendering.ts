@@ -111,6 +111,7 @@ function showText(text: unknown, names: Names): string {
 /** Converts Slack markup to plain text: mentions become names, dates use their fallback, and links show their URL. */
 export function showMrkdwn(text: string, names: Names): string {
   return text
+    .replace(/^```(.+)```$/gm, '$1')
     .replace(/```\n?/g, '')
     .replace(/<([^<>]+)>/g, (_, inside: string) => showSpecial(inside, names))
     .replace(/(^|[\s(])\*([^*\n]+)\*/g, '$1$2')

@@ -205,7 +205,7 @@ describe('an existing encrypted file', () => {
     const { card, commands, branch, person } = await begin('tautulli', 'token');
     const [branching, editing, pushing] = commands;
     await person.type(branching);
-    await person.type(`echo ${exposed} | { ${editing}; }`);
+    await person.type(`printf "${exposed}\\004" | ${editing}`);
     await person.type(`sops decrypt --in-place ${path}`);
     await person.type(pushing);
     const pushed = await card(/^🟠.*: open the pull request/);
@@ -218,7 +218,7 @@ describe('an existing encrypted file', () => {
     expect(await card(/don’t merge the pull request/)).toContain('treat it as leaked');
 
     await person.type(`sops encrypt --in-place ${path}`);
-    await person.type(`echo ${after} | { ${editing}; }`);
+    await person.type(`printf "${after}\\004" | ${editing}`);
     await person.type(pushing);
     await card(/^⏳.*waiting for approval/);
     const { live } = await throughReview(homelab, card);

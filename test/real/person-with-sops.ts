@@ -56,7 +56,7 @@ export async function startNewUser({ folder, repository, account, key }: Desk): 
 
 /** The commands in a message, exactly as shown. */
 export function commandsIn(card: string): readonly string[] {
-  return [...card.matchAll(/^ *((?:git|sops|printf) .*)$/gm)].map(([, command = '']) => command);
+  return [...card.matchAll(/^ *((?:git|sops|\(printf) .*)$/gm)].map(([, command = '']) => command);
 }
 
 function identityOf({ name }: ForgeAccount): Record<string, string> {

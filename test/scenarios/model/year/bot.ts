@@ -99,13 +99,23 @@ export function startBot({ vault, cluster, leases, jobs, worker, channel, errors
   });
   const watch = startConfiguredWatch(
     { loaded: { configuration }, clock, log },
-    { ...shared, dispatcher, operations, home: engine, kubernetes: ports },
+    {
+      ...shared,
+      dispatcher,
+      operations,
+      home: engine,
+      kubernetes: ports,
+      connections: { productOf: () => 'openbao' },
+    },
     {
       threads: channel,
       cards: channel,
-      isConnected: () => true,
-      checkConnections: async () => undefined,
-      checkMember: async () => admin,
+      alertmanagers: [],
+      slack: {
+        health: () => ({ connections: 1 }),
+        checkConnections: async () => undefined,
+        checkMember: async () => admin,
+      },
       refreshHomes: async () => undefined,
     },
   );

@@ -15,6 +15,11 @@ import { applyNewApp, appNameIn, type NewApp, type NewAppOptions } from './new-a
 import { containersOf, isReady, isWaiting, listPods, signal, valueIn } from './pod.ts';
 import { type Scene, scenario } from './scenario.ts';
 
+/*
+ * No scenario's keys may all be among another's. Once that one has ended, the bot would rightly ask whether the app was
+ * moved from its path. Neighbouring concurrent groups overlap, so either may end first.
+ */
+
 export function firstValuesByCommand(): void {
   const cases = [
     ['data', 'DB_USER', 'Chatelaine will then generate JWT_SECRET', 2],
@@ -53,7 +58,7 @@ export function firstValuesByPage(): void {
 }
 
 export function movingApp(): void {
-  const keys = ['DB_USER', 'JWT_SECRET', 'OPENAI_API_KEY'];
+  const keys = ['SMTP_USER', 'JWT_SECRET', 'OPENAI_API_KEY'];
   scenario('an app moves in from a hand-made Secret, and keeps its values', async ({ bot, apps }) => {
     const running = Object.fromEntries(keys.map((key) => [key, `${randomHex()} é "$HOME"`]));
     const app = await applyNewApp(bot, apps.namespace, { keys, running });
@@ -81,7 +86,7 @@ export function slowDatabase(): void {
     await applyManifests(cluster.adminApi, [database]);
     // The database becomes ready during the back-off after the fourth exit.
     const prelude = 'echo >>/state/runs; [ "$(wc -l </state/runs)" -gt 4 ] || exit 1; ';
-    const app = await applyNewApp(bot, apps.namespace, { keys: ['JWT_SECRET'], prelude });
+    const app = await applyNewApp(bot, apps.namespace, { keys: ['SESSION_SECRET'], prelude });
     const offer = await app.message(`needs 1 value at kv/${app.id}`);
     await app.provide(offer);
     const starting = await until(
@@ -129,7 +134,7 @@ export function emptyVault(): void {
 }
 
 interface Case extends Required<Pick<NewAppOptions, 'reads'>> {
-  /** Each scenario needs its own. With the same keys, the bot would suggest the path of a scenario that has ended. */
+  /** Each scenario needs its own. */
   readonly setting: string;
   /** The number of writes that the path should get. */
   readonly version: number;

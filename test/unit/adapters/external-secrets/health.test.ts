@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { type OperatorDeployment, OperatorHealth } from '../../../../src/adapters/external-secrets/health.ts';
 import { SecretIndex } from '../../../../src/adapters/external-secrets/secret-index.ts';
 import { storeCauseIn } from '../../../../src/adapters/external-secrets/stores/cause.ts';
@@ -77,6 +77,26 @@ describe('a refresh', () => {
     const { refreshed, problemsAt } = cluster();
     refreshed('media/web', 0, spec);
     expect(problemsAt(600)).toEqual([]);
+  });
+
+  test('is no longer overdue once it has happened', () => {
+    const { refreshed, problemsAt } = cluster();
+    refreshed('media/web', 0);
+    expect(problemsAt(62)).toEqual(['overdue']);
+    refreshed('media/web', 62);
+    expect(problemsAt(63)).toEqual([]);
+    expect(problemsAt(124)).toEqual(['overdue']);
+  });
+
+  test('is looked for once in a list that commands have cached', () => {
+    const { refreshed, problemsAt, index } = cluster();
+    refreshed('media/web', 0);
+    const list = index.all();
+    problemsAt(1);
+    const iterate = vi.fn(Array.prototype.values);
+    Object.assign(list, { [Symbol.iterator]: iterate });
+    expect(problemsAt(2)).toEqual([]);
+    expect(iterate).not.toHaveBeenCalled();
   });
 
   test('isn’t judged by an outdated cache', () => {

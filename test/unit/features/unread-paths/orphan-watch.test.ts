@@ -187,6 +187,17 @@ test.each([
   expect(await world.stored()).toEqual([]);
 });
 
+test('an ExternalSecret that is restored during a check, and pruned before the next, leaves a record again', async () => {
+  const { cluster, check, prune, stored } = await openPruned();
+  const checking = check();
+  cluster.add(lights({ refreshTime: undefined }));
+  await checking;
+  expect(await stored()).toEqual([]);
+  prune();
+  await check();
+  expect(await stored()).toEqual(['lights']);
+});
+
 const references = [{ secret: 'lights', readAt: 'container-start' }];
 
 const newPod = (createdAt: number, more = {}) =>

@@ -11,8 +11,11 @@ import type { Clock } from '../core/clock.ts';
 
 interface Server {
   readonly url?: string | undefined;
-  readonly options?: { readonly tls?: string | undefined } | undefined;
+  /** `s3Url` is a second address, at which Garage's keys are tested. */
+  readonly options?: { readonly tls?: string | undefined; readonly s3Url?: string | undefined } | undefined;
 }
+
+type Risk = 'tls' | 'unreachable';
 
 /** Loopback, RFC 1918, the shared range that Tailscale uses, and unique local IPv6 addresses. */
 const privateRanges = new BlockList();
@@ -27,11 +30,13 @@ privateRanges.addSubnet('fc00::', 7, 'ipv6');
 const lookupTimeoutMs = 5_000;
 
 /** Returns why nothing may be sent to the server, or undefined. It doesn't connect, and doesn't validate the URL. */
-export async function findPlaintextRisk(
-  server: Server,
-  clock: Clock,
-): Promise<'tls' | 'unreachable' | undefined> {
-  const hostname = plaintextHostOf(server);
+export async function findPlaintextRisk({ url, options }: Server, clock: Clock): Promise<Risk | undefined> {
+  const hosts = [plaintextHostOf(url, options?.tls), plaintextHostOf(options?.s3Url)];
+  const risks = await Promise.all(hosts.map((host) => riskOf(host, clock)));
+  return risks.find((risk) => risk !== undefined);
+}
+
+async function riskOf(hostname: string | undefined, clock: Clock): Promise<Risk | undefined> {
   // A cluster may give its Services public addresses, but no public domain ends like their names.
   if (!hostname || isServiceHost(hostname)) return undefined;
   const found = lookup(bareHost(hostname), { all: true }).catch(() => undefined);
@@ -43,7 +48,7 @@ export async function findPlaintextRisk(
   return isPrivate ? undefined : 'tls';
 }
 
-function plaintextHostOf({ url = '', options }: Server): string | undefined {
+function plaintextHostOf(url = '', tls?: string): string | undefined {
   const { protocol, hostname } = URL.parse(url) ?? {};
-  return protocol === 'http:' || protocol === 'redis:' || options?.tls === 'disable' ? hostname : undefined;
+  return protocol === 'http:' || protocol === 'redis:' || tls === 'disable' ? hostname : undefined;
 }

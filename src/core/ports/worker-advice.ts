@@ -5,16 +5,16 @@ import type { WorkerFailure } from './worker.ts';
 
 const setUpVault = 'Run `chatelaine init vault` in your repository.';
 
-const checkAddress = 'Check its `url`, and the network policies of the server’s namespace.';
+const needsDns = 'Without TLS, the worker must be able to resolve its name, even with a proxy.';
 
-const withoutTls = 'Without TLS, its `url` needs a `NAME.NAMESPACE.svc` name or a private address.';
+const withoutTls = 'Without TLS, each of its URLs needs a `NAME.NAMESPACE.svc` name or a private address.';
 
 const workerAdvice: Partial<Readonly<Record<WorkerFailure, string>>> = {
   'vault-login': setUpVault,
   'vault-denied': setUpVault,
   'admin-missing':
     'Run `chatelaine init` in your repository, which gives you the commands that create the Secret.',
-  'issuer-unreachable': checkAddress,
+  'issuer-unreachable': `Check its \`url\`, and the network policies of the server’s namespace. ${needsDns}`,
   'issuer-tls': `Set the issuer’s \`caCertificates\`, or \`options.tls\` for a database. ${withoutTls}`,
   'issuer-denied': 'Give the admin login the permissions in docs/issuers.md, or correct its Secret.',
   'stored-invalid': 'Check the entry’s `path`, `key` and `user`, and the value in Vault.',
@@ -32,7 +32,7 @@ export function adviceForWorker(reason: WorkerFailure): string | undefined {
 const loginAdvice: Partial<Readonly<Record<LoginStatus, string>>> = {
   refused: 'Check its `url` and `user`. If they are right, store the working value with `secret set`.',
   locked: 'Check its `user`, and the value in Vault.',
-  unreachable: 'Check the network policies of the server’s namespace.',
+  unreachable: `Check the network policies of the server’s namespace. ${needsDns}`,
   tls: `Set its \`caCertificates\`, or \`options.tls\` for a database. ${withoutTls}`,
   unexpected: 'Check its `type` and `url`.',
   'accepts-anything': 'Use a `url` that requires a login.',

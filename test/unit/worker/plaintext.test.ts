@@ -78,3 +78,14 @@ test('an issuer with a public address and no TLS gets no request, and nothing is
   expect(await run('issue', { intercept: crashAfter(({ url }) => sent.push(url) > 0) })).toBe('issuer-tls');
   expect(sent).toEqual([]);
 });
+
+test('nor does the second address, at which Garage’s keys are tested', async () => {
+  const { run } = await openKeyEntry(garage());
+  const requests: string[] = [];
+  const s3 = await startHttpStandIn('s3', ({ url }) => ({ status: requests.push(url) && 403 }));
+  onTestFinished(() => s3.close());
+  names.set('localhost', [publicAddress]);
+  const options = { s3Url: s3.url.replace('127.0.0.1', 'localhost') };
+  expect(await run('issue', { issuer: { options } })).toBe('issuer-tls');
+  expect(requests).toEqual([]);
+});

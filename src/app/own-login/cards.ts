@@ -175,9 +175,10 @@ export function vaultNotConfirmed(
     withoutLogin(store.server),
     ...(needsContext ? ['--context', context] : []),
   ];
+  const why = needsContext ? ' (both, because your kubeconfig has several clusters)' : '';
   const confirmation = wasAsked
     ? 'run the command again, and answer yes'
-    : `add ${flags.map(quoteForShell).join(' ')}`;
+    : `add ${flags.map(quoteForShell).join(' ')}${why}`;
   return errorBeforeChange({
     code: 'config-invalid',
     activity: 'checking the address of Vault',

@@ -100,7 +100,8 @@ const ownLoginFlagSpecs: readonly FlagSpec[] = [
   {
     name: 'store-address',
     value: 'URL',
-    description: 'With --own-login and no configuration file, the store’s URL for the Vault at VAULT_ADDR',
+    description:
+      'With --own-login and no configuration file, the store’s URL for the Vault at VAULT_ADDR. Needs --context if the kubeconfig has several clusters',
   },
 ];
 

@@ -194,7 +194,9 @@ test('a person confirms the Vault only once, and a script still has to name the 
 test('with several clusters in the kubeconfig, a script has to name the context beside the store', async () => {
   const { run, server } = await open();
   const refused = await run(rotate, { yes: true, hasStaging: true });
-  expect(refused.text.replace(/\s+/g, ' ')).toContain(`add --store-address ${server} --context playground`);
+  expect(refused.text.replace(/\s+/g, ' ')).toContain(
+    `add --store-address ${server} --context playground (both, because your kubeconfig has several clusters)`,
+  );
   expect([refused.code, refused.writes]).toEqual([1, []]);
   expect((await run(rotate, { yes: true, hasStaging: true, context: 'playground' })).code).toBe(0);
 });

@@ -534,7 +534,7 @@ spec:
               app.kubernetes.io/instance: chatelaine
       containers:
         - name: chatelaine
-          image: "chatelaine:0.10.0"
+          image: "chatelaine:0.11.0"
           imagePullPolicy: IfNotPresent
           args: [--config, /etc/chatelaine/chatelaine.yaml]
           ports:

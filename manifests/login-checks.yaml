@@ -173,7 +173,7 @@ spec:
               app.kubernetes.io/instance: chatelaine
       containers:
         - name: chatelaine
-          image: "chatelaine:0.10.0"
+          image: "chatelaine:0.11.0"
           imagePullPolicy: IfNotPresent
           args: [--config, /etc/chatelaine/chatelaine.yaml]
           ports:
@@ -307,7 +307,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: worker
-              image: "chatelaine:0.10.0"
+              image: "chatelaine:0.11.0"
               imagePullPolicy: IfNotPresent
               command: [/nodejs/bin/node, /app/worker.js, login]
               env:

@@ -6,7 +6,7 @@
 #       reconcileStrategy: Revision
 #       sourceRef: { kind: GitRepository, name: chatelaine }
 # Then build the image with `npm run image`, push it, and add it under `values`:
-#     image: { repository: registry.example.org/chatelaine, tag: 0.10.0 }
+#     image: { repository: registry.example.org/chatelaine, tag: 0.11.0 }
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: GitRepository
 metadata:

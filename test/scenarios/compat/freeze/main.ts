@@ -149,7 +149,6 @@ async function freezeStoredData(program: Bundle, withClusters: readonly string[]
     save('stored/record-schemas', schemasOf(formats));
     save('stored/state-schemas', schemasOf(used));
 
-    // rolling-upgrade.test.ts leaves this out: 0.9.0 skips a batch's to-do hint that it doesn't know, but its frozen schema doesn't say so.
     const withOpenWork = await leaveWorkOpen(installation);
     save('stored/metadata', { ...metadata, ...stored.sampleMetadata(installation, withOpenWork) });
   } finally {

@@ -11,23 +11,4 @@ export interface IntendedBreak extends OutcomeSample {
 }
 
 /** By command line. */
-export const intendedBreaks: Readonly<Record<string, IntendedBreak>> = {
-  'secret leaked network/external-dns --confirm': {
-    exitCode: 1,
-    outcome: 'failed',
-    writes: [],
-    gain: 'A vendor’s token isn’t replaced with a random value.',
-  },
-  'secret rotate network/external-dns api-token --kind digits': {
-    exitCode: 1,
-    outcome: 'not-started',
-    writes: [],
-    gain: 'A script is asked before it replaces a vendor’s token.',
-  },
-  'secret new media/bazarr api-key backup01 Stripe2 202403 --kind hex --length 32': {
-    exitCode: 2,
-    outcome: 'invalid',
-    writes: [],
-    gain: 'A word that may be a password isn’t pushed as a key’s name.',
-  },
-};
+export const intendedBreaks: Readonly<Record<string, IntendedBreak>> = {};

@@ -127,6 +127,14 @@ const otherNames = [
   'secret sync home-assistant-secret --no-restart',
 ];
 
+const sourcesAndFiles = [
+  'secret new media/lidarr api-key --source api-key=generate --location vault-only',
+  'secret new media/readarr DB_PORT --source DB_PORT=enter',
+  'secret status deployment/jellyfin',
+  'secret status talos/talsecret.sops.yaml',
+  'secret leaked talos/talsecret.sops.yaml --confirm',
+];
+
 export const outcomeLines: readonly string[] = [
   ...queries,
   ...leaks,
@@ -138,6 +146,7 @@ export const outcomeLines: readonly string[] = [
   ...unreadPathsAndKinds,
   ...references,
   ...otherNames,
+  ...sourcesAndFiles,
 ];
 
 /** They run in the world of `startDefaultsWorld`. The other lines for Gitea rely on its `policy` line. */

@@ -16,6 +16,8 @@ export const maxLastReaders = 10;
 
 const maxStored = 1_000;
 
+const maxSaveAttempts = 10;
+
 const LastReader = z.strictObject({
   namespace: QualifiedNamespace,
   name: ResourceName,
@@ -83,13 +85,15 @@ export async function rememberReader(
     .stores('any-mount')
     .some((each) => each.namespace === namespace || each.namespace === target.namespace);
   const records = lastReadersOf(source);
-  const stored = await records.get(call);
-  const known = new Map(stored?.record?.map((each) => [each.path, each]));
-  const { readers = [] } = known.get(path) ?? {};
-  if (stored?.rejected?.problem === 'unreadable' || readers.some((each) => isNamed(source, target, each)))
-    return;
-  known.set(path, { path, readers: [{ namespace, name: target.name, targetSecret, hasOwnStore }] });
-  await records.save(stored, trimToRecord(known), call);
+  // The watch and other pull requests save the same record, often because of the same merge.
+  for (let attempt = 0; attempt < maxSaveAttempts; attempt += 1) {
+    const stored = await records.get(call);
+    const known = new Map(stored?.record?.map((each) => [each.path, each]));
+    const isKnown = known.get(path)?.readers.some((each) => isNamed(source, target, each));
+    if (isKnown || stored?.rejected?.problem === 'unreadable') return;
+    known.set(path, { path, readers: [{ namespace, name: target.name, targetSecret, hasOwnStore }] });
+    if ((await records.save(stored, trimToRecord(known), call)) !== undefined) return;
+  }
 }
 
 /** Threat: a team claims a path by naming it, in a new ExternalSecret or in one that is still Ready from its last spec. */

@@ -71,6 +71,14 @@ describe('a path that has lost its ExternalSecret', () => {
     return harness;
   }
 
+  test('is remembered, although others are recorded at the same time', async () => {
+    const { view, leases } = openGitHarness();
+    const source = { ...view, records: recordsIn(leases), call: { signal: new AbortController().signal } };
+    const readers = ['one', 'two', 'three'].map((name) => ({ namespace: 'media', name, targetSecret: name }));
+    await Promise.all(readers.map((each) => rememberReader(source, `media/${each.name}`, each)));
+    for (const each of readers) expect(await pathsLastReadBy(source, each)).toEqual([`media/${each.name}`]);
+  });
+
   test('is read again by the same name', async () => {
     const harness = await lastReadBy('media', 'jellyseerr');
     expect(shownText(await harness.ask(line))).toContain('keeps the value that Vault already has');

@@ -42,6 +42,12 @@ function replacedBy({ before, after, answer, isDryRun }: Step): readonly string[
   );
 }
 
+/** A removal's title names its keys, or the whole secret. Its other lines may mention a key that has leaked. */
+function keysNamedBy(message: Message): readonly string[] {
+  const [title = '', ...others] = linesOf(message);
+  return keysIn(/^(?:\S+ )?Remove /.test(title) ? title : [title, ...others].join('\n'));
+}
+
 /** No offered step is refused, and each changes only what its message named. */
 export function ruleI(chronicle: Chronicle): readonly Finding[] {
   return stepsOf(chronicle).flatMap((step) => {
@@ -52,7 +58,7 @@ export function ruleI(chronicle: Chronicle): readonly Finding[] {
     const isOutside = 'argument' in offer;
     const what = `the advised ${isOutside ? offer.kind : offer.line.replace(/^secret /, '').split(' ')[0]}`;
     // A command that names keys must keep to those. Otherwise the message's other words count.
-    const named = [keysIn(offer.line), keysIn(linesOf(message).join('\n'))].find((keys) => keys.length > 0);
+    const named = [keysIn(offer.line), keysNamedBy(message)].find((keys) => keys.length > 0);
     const isOlder = message.origin === 'an older link';
     return found(
       {

@@ -1,4 +1,4 @@
-/** Finds a version that running pods may have, and whose keys can't be compared with the newest any more. */
+/** Finds a version that a Secret or running pods may have, and whose keys can't be compared with the newest any more. */
 
 import type { Call } from '../../core/async/call.ts';
 import type { VaultPath } from '../../core/names/names.ts';
@@ -9,17 +9,17 @@ import { hasOutsideWrites } from '../../keys/metadata/values/records.ts';
 import { takesWhole } from '../../keys/selection/removed.ts';
 import { pathStateOf } from '../../keys/state/path.ts';
 import { consumersOfReaders, observeConsumers } from '../delivery/observe-pods.ts';
-import { newestVersion } from '../holders/newest-value.ts';
+import { hasRead, newestVersion } from '../holders/newest-value.ts';
 import { isBehind } from '../holders/workload-values.ts';
 
 /**
- * Returns the version before someone else's write, if Vault has destroyed or dropped it and a pod is older than that
- * write. If the write removed a key, that pod has its last copy.
+ * Returns the version before someone else's write, if Vault has destroyed or dropped it, and a Secret to sync or a pod to
+ * restart is older than that write. If the write removed a key, they have its last copy.
  */
 export async function findDestroyedVersionInUse(
   context: { readonly workloads: Pick<Workloads, 'pods' | 'workloadsUsing'>; readonly call: Call },
   { path, metadata }: { readonly path: VaultPath; readonly metadata: Dated },
-  readers: readonly SyncedSecret[],
+  { synced, restarted }: Readonly<Record<'synced' | 'restarted', readonly SyncedSecret[]>>,
 ): Promise<number | undefined> {
   const delivered = pathStateOf(metadata).delivered ?? 1;
   const kept = metadata.versions.filter(({ state }) => state !== 'destroyed').map(({ version }) => version);
@@ -28,8 +28,11 @@ export async function findDestroyedVersionInUse(
   );
   if (writes.length === 0) return undefined;
   const write = Math.max(...writes);
-  const takers = readers.filter((each) => takesWhole(each, path));
-  const consumers = await observeConsumers(context, consumersOfReaders(context.workloads, takers));
   const written = newestVersion(path, { ...metadata, currentVersion: write });
+  const isTaker = (reader: SyncedSecret): boolean => takesWhole(reader, path);
+  if (synced.filter(isTaker).some((each) => each.syncedResourceVersion && !hasRead(each, written)))
+    return write - 1;
+  const takers = restarted.filter(isTaker);
+  const consumers = await observeConsumers(context, consumersOfReaders(context.workloads, takers));
   return consumers.some((each) => isBehind(each, written, 'no')) ? write - 1 : undefined;
 }

@@ -5,6 +5,7 @@ import { silentLog } from '../../../../src/core/log.ts';
 import { VaultPath } from '../../../../src/core/names/names.ts';
 import type { SyncedSecret } from '../../../../src/core/ports/secret-sync.ts';
 import { remindDeletedPaths } from '../../../../src/features/pull-requests/watch/destroy-reminder.ts';
+import { pathsLastReadBy } from '../../../../src/features/unread-paths/exports.ts';
 import { deletedPathRecords } from '../../../../src/workflows/proposals/deleted-paths.ts';
 import { externalSecret, objectName } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
@@ -149,6 +150,23 @@ describe('removing a secret', () => {
       `unverifiable didn’t delete kv/media/plex from Vault, because ${why}`,
     );
     expect(harness.vault.writes).toEqual([]);
+  });
+
+  test.each([
+    ['becomes the last reader of its path', [], ['media/plex']],
+    ['doesn’t displace a reader with its name in another namespace', ['home/plex'], []],
+  ])('%s', async (_what, others, paths) => {
+    const harness = open();
+    await harness.ask(ask);
+    merge(harness);
+    for (const name of others) harness.cluster.add(externalSecret(name, ['media/plex']));
+    await harness.follow(() => plainText(lastOf(harness).title).includes('has been removed'));
+    const source = {
+      ...harness.view,
+      records: recordsIn(harness.leases),
+      call: { signal: timeoutSignal(10_000) },
+    };
+    expect(await pathsLastReadBy(source, objectName('media/plex'))).toEqual(paths);
   });
 
   test.each([

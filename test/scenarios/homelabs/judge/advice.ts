@@ -42,10 +42,10 @@ function replacedBy({ before, after, answer, isDryRun }: Step): readonly string[
   );
 }
 
-/** A removal's title names its keys, or the whole secret. Its other lines may mention a key that has leaked. */
-function keysNamedBy(message: Message): readonly string[] {
-  const [title = '', ...others] = linesOf(message);
-  return keysIn(/^(?:\S+ )?Remove /.test(title) ? title : [title, ...others].join('\n'));
+/** The removal of a whole secret names all the keys that it deletes, even if its message mentions one that has leaked. */
+function isRemovedAsNamed({ from, after }: Step, key: string): boolean {
+  const [title = ''] = from === undefined ? [] : linesOf(from.message);
+  return /^(?:\S+ )?Remove /.test(title) && keysIn(title).length === 0 && !(key in after.vault);
 }
 
 /** No offered step is refused, and each changes only what its message named. */
@@ -58,14 +58,14 @@ export function ruleI(chronicle: Chronicle): readonly Finding[] {
     const isOutside = 'argument' in offer;
     const what = `the advised ${isOutside ? offer.kind : offer.line.replace(/^secret /, '').split(' ')[0]}`;
     // A command that names keys must keep to those. Otherwise the message's other words count.
-    const named = [keysIn(offer.line), keysNamedBy(message)].find((keys) => keys.length > 0);
+    const named = [keysIn(offer.line), keysIn(linesOf(message).join('\n'))].find((keys) => keys.length > 0);
     const isOlder = message.origin === 'an older link';
     return found(
       {
         [`I: ${what} gets no answer`]: answer.text === noAnswer,
         [`I: ${what} is refused`]: !isOlder && answer.entry !== message.entry && isRefusal(answer),
         [`I: ${what} changes a key that the message didn't name`]: replacedBy(step).some(
-          (key) => named?.includes(key) === false,
+          (key) => named?.includes(key) === false && !isRemovedAsNamed(step, key),
         ),
         [`I: ${what} writes to another path`]: !isDeepStrictEqual(before.elsewhere, after.elsewhere),
         'I: an older link overwrites a newer value': isOlder && replacedBy(step).length > 0,

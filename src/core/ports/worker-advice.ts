@@ -5,7 +5,7 @@ import type { WorkerFailure } from './worker.ts';
 
 const setUpVault = 'Run `chatelaine init vault` in your repository.';
 
-const needsDns = 'Without TLS, the worker must be able to resolve its name, even with a proxy.';
+const needsDns = 'Without TLS, the worker must be able to resolve the server’s name, even with a proxy.';
 
 const withoutTls = 'Without TLS, each of its URLs needs a `NAME.NAMESPACE.svc` name or a private address.';
 
@@ -14,7 +14,7 @@ const workerAdvice: Partial<Readonly<Record<WorkerFailure, string>>> = {
   'vault-denied': setUpVault,
   'admin-missing':
     'Run `chatelaine init` in your repository, which gives you the commands that create the Secret.',
-  'issuer-unreachable': `Check its \`url\`, and the network policies of the server’s namespace. ${needsDns}`,
+  'issuer-unreachable': `Check the issuer’s URLs, and the network policies of the server’s namespace. ${needsDns}`,
   'issuer-tls': `Set the issuer’s \`caCertificates\`, or \`options.tls\` for a database. ${withoutTls}`,
   'issuer-denied': 'Give the admin login the permissions in docs/issuers.md, or correct its Secret.',
   'stored-invalid': 'Check the entry’s `path`, `key` and `user`, and the value in Vault.',

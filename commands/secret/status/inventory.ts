@@ -23,7 +23,7 @@ import {
 } from '../../../src/changes/holders/newest-value.ts';
 import { unsupportedPathHolder } from '../../../src/changes/holders/unsupported-holders.ts';
 import { predictVersionEffects } from '../../../src/changes/holders/version-effects.ts';
-import { isBehind, isOutdated, mayHaveReloaded } from '../../../src/changes/holders/workload-values.ts';
+import { isBehind, isOutdated } from '../../../src/changes/holders/workload-values.ts';
 import { withReading } from '../../../src/changes/reading/reading.ts';
 import type { Holder, HolderState, Inventory } from '../../../src/changes/verdict/inventory.ts';
 import { attempt } from '../../../src/core/async/interruption.ts';
@@ -214,14 +214,12 @@ function valueState(
 ): Finding {
   const isAnyBehind = (answer: 'no' | 'unknown'): boolean =>
     uses.some((each) => newest.some((version) => isBehind(each, version, answer)));
-  const isStale = uses.some((each) => isOutdated(each, newest));
+  const outdated = uses.filter((each) => isOutdated(each, newest));
+  const isStale = outdated.some(({ workload }) => !isRereadingUnknown(workload));
   if (uses.some(({ workload }) => workload.hasValuesError))
     return { state: isStale ? 'stale' : 'unverifiable', reason: { code: 'values-error' } };
   if (isStale) return staleState(uses, newest);
-  const mayHaveMissedFile = (each: ObservedConsumer): boolean =>
-    isRereadingUnknown(each.workload) &&
-    newest.some((version) => isBehind(each, version, 'no') && !mayHaveReloaded(each, version));
-  if (uses.some(mayHaveMissedFile)) return { state: 'unverifiable', reason: { code: 'may-not-reread' } };
+  if (outdated.length > 0) return { state: 'unverifiable', reason: { code: 'may-not-reread' } };
   if (isAnyBehind('no')) return { state: 'unverifiable', reason: { code: 'restarted-in-same-second' } };
   if (isAnyBehind('unknown')) return { state: 'unverifiable', reason: { code: 'no-restart-seen' } };
   if (uses.some(({ reader }) => unverifiedReaders.has(formatObjectName(reader))))

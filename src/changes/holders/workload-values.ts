@@ -3,7 +3,6 @@
 import type { Pod } from '../../core/ports/pods.ts';
 import {
   isReconciled,
-  isRereadingUnknown,
   mayIgnoreFileUpdates,
   readsAnyKey,
   reconcilerOf,
@@ -24,9 +23,8 @@ export function isBehind(consumer: ObservedConsumer, newest: NewestValue, answer
   return newest.isReadBy(consumer.reader) && hasUsedKeys(consumer, newest) === answer;
 }
 
-/** Whether a workload certainly still has an older value than one of these. */
+/** Whether a workload still has an older value than one of these, unless it rereads a file, which may be unknown. */
 export function isOutdated(consumer: ObservedConsumer, newest: readonly NewestValue[]): boolean {
-  if (isRereadingUnknown(consumer.workload)) return false;
   return newest.some((each) => isBehind(consumer, each, 'no') && !mayHaveReloaded(consumer, each));
 }
 

@@ -7,6 +7,7 @@ import { reasonsOf } from '../../changes/verdict/inventory-cards.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Card, Text } from '../../core/cards/card.ts';
 import { formatObjectName } from '../../core/names/names.ts';
+import { isRereadingUnknown } from '../../core/ports/workloads.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
 import { nameOrCount, plural } from '../../core/text.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
@@ -49,20 +50,29 @@ export function describeWaiting(overviews: readonly Overview[]): string | undefi
   return names.size === 0 ? undefined : `can’t tell whether ${nameOrCount([...names], 'workload')} can start`;
 }
 
+function outdatedLines(outdated: readonly Consumer[]): readonly string[] {
+  const namesOf = (some: readonly Consumer[]): Set<string> =>
+    new Set(some.map(({ workload }) => formatWorkload(workload)));
+  const certain = namesOf(outdated.filter(({ workload }) => !isRereadingUnknown(workload)));
+  const possible = namesOf(outdated).difference(certain);
+  const say = (names: ReadonlySet<string>, what: string): readonly string[] =>
+    names.size === 0 ? [] : [`${nameOrCount([...names], 'workload')} ${what}.`];
+  return [
+    ...say(certain, `${plural(certain.size, 'is', 'are')} still using an older value`),
+    ...say(possible, 'may still be using an older value from a mounted file'),
+  ];
+}
+
 /** Names the pods that wait, counts the outdated workloads, with a button for one, and says what wasn't checked. */
 export function appNotes(overviews: readonly Overview[]): Required<Pick<Card, 'lines' | 'actions'>> {
   const outdated = overviews.flatMap((each) => each.outdated);
-  const names = [...new Set(outdated.map(({ workload }) => formatWorkload(workload)))];
   const [target] = outdated.filter((each) => each.maySync).map(({ reader }) => formatObjectName(reader));
-  const verb = plural(names.length, 'is', 'are');
   return {
     lines: [
       ...reasonsOf(
         stalledApps(overviews).map(({ workload, reason }) => ({ name: formatWorkload(workload), reason })),
       ),
-      ...(names.length === 0
-        ? []
-        : [`${nameOrCount(names, 'workload')} ${verb} still using an older value.`]),
+      ...outdatedLines(outdated),
       ...uncheckedPodLines(overviews),
       ...uncomparedPathLines(overviews),
       ...(overviews.some(({ survey }) => survey.skipped.length > 0) ? [skippedLine()] : []),

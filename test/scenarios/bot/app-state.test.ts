@@ -287,6 +287,18 @@ test('no view is calm about an app that may be waiting for a mounted Secret', as
   await remove('mounted');
 });
 
+test('every view says that an app may not have reread a file that was changed in Vault', async () => {
+  await write('file', { SESSION_SECRET: 'first' });
+  putMounting('file', { secretName: 'shop' });
+  await expect.poll(textOf('status file/shop'), soon).toContain('every app has');
+  await write('file', { SESSION_SECRET: 'second' });
+  await expectEveryView('file', 'Deployment file/shop may still be using');
+  const todo = await ask(world, '/secret todo file');
+  expect((await pressAndSee(world, todo.entry, 'Sync file/shop')).state).toBe('success');
+  expect(await textOf('todo file')()).not.toContain('older value');
+  await remove('file');
+});
+
 test('a pod that is stuck on a key is in every view, although no workload owns it', async () => {
   await deploy('bare');
   const env = [{ name: 'API_TOKEN', valueFrom: { secretKeyRef: { name: 'shop', key: 'API_TOKEN' } } }];

@@ -30,8 +30,9 @@ export async function findDestroyedVersionInUse(
   const write = Math.max(...writes);
   const written = newestVersion(path, { ...metadata, currentVersion: write });
   const isTaker = (reader: SyncedSecret): boolean => takesWhole(reader, path);
-  if (synced.filter(isTaker).some((each) => each.syncedResourceVersion && !hasRead(each, written)))
-    return write - 1;
+  const hasOlderValues = (reader: SyncedSecret): boolean =>
+    Boolean(reader.syncedResourceVersion) && reader.secretHolds !== 'nothing' && !hasRead(reader, written);
+  if (synced.filter(isTaker).some(hasOlderValues)) return write - 1;
   const takers = restarted.filter(isTaker);
   const consumers = await observeConsumers(context, consumersOfReaders(context.workloads, takers));
   return consumers.some((each) => isBehind(each, written, 'no')) ? write - 1 : undefined;

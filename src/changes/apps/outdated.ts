@@ -1,6 +1,7 @@
 /** Finds the workloads of many secrets that still have an older value, by the rule that `status` applies to one. */
 
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import { isRereadingUnknown } from '../../core/ports/workloads.ts';
 import { type Consumer, pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import type { Catalog } from '../../keys/catalog/catalog.ts';
 import type { ObservedConsumer } from '../delivery/observe-pods.ts';
@@ -32,13 +33,16 @@ export async function findOutdated(
     .filter(({ unverified }) => unverified === undefined);
   const byPath = Map.groupBy(versions, ({ path }) => path);
   const passwords = roles.filter(isUsed).map(({ role, status }) => newestPassword(role, status));
-  const newestOf = (reader: SyncedSecret): readonly NewestValue[] => [
+  const newestOf = ({ reader, workload }: Consumer): readonly NewestValue[] => {
     // As in `status`, a path that it only finds doesn't count.
-    ...pathsOf(reader).flatMap((path) => byPath.get(path) ?? []),
-    ...(reader.userPair ? [] : passwords),
-    ...(reader.dynamicRoles ? [newestDynamicCredentials(reader)] : []),
-  ];
-  return (await withReading(context, versions, consumers)).filter((each) =>
-    isOutdated(each, newestOf(each.reader)),
-  );
+    const stored = pathsOf(reader).flatMap((path) => byPath.get(path) ?? []);
+    // Vault renews the others by itself, so a doubt about a mounted file would never end.
+    if (isRereadingUnknown(workload)) return stored;
+    return [
+      ...stored,
+      ...(reader.userPair ? [] : passwords),
+      ...(reader.dynamicRoles ? [newestDynamicCredentials(reader)] : []),
+    ];
+  };
+  return (await withReading(context, versions, consumers)).filter((each) => isOutdated(each, newestOf(each)));
 }

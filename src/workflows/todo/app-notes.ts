@@ -50,10 +50,14 @@ export function describeWaiting(overviews: readonly Overview[]): string | undefi
   return names.size === 0 ? undefined : `can’t tell whether ${nameOrCount([...names], 'workload')} can start`;
 }
 
+function isCertain({ workload }: Consumer): boolean {
+  return !isRereadingUnknown(workload);
+}
+
 function outdatedLines(outdated: readonly Consumer[]): readonly string[] {
   const namesOf = (some: readonly Consumer[]): Set<string> =>
     new Set(some.map(({ workload }) => formatWorkload(workload)));
-  const certain = namesOf(outdated.filter(({ workload }) => !isRereadingUnknown(workload)));
+  const certain = namesOf(outdated.filter(isCertain));
   const possible = namesOf(outdated).difference(certain);
   const say = (names: ReadonlySet<string>, what: string): readonly string[] =>
     names.size === 0 ? [] : [`${nameOrCount([...names], 'workload')} ${what}.`];
@@ -66,7 +70,13 @@ function outdatedLines(outdated: readonly Consumer[]): readonly string[] {
 /** Names the pods that wait, counts the outdated workloads, with a button for one, and says what wasn't checked. */
 export function appNotes(overviews: readonly Overview[]): Required<Pick<Card, 'lines' | 'actions'>> {
   const outdated = overviews.flatMap((each) => each.outdated);
-  const [target] = outdated.filter((each) => each.maySync).map(({ reader }) => formatObjectName(reader));
+  // A mere doubt never restarts a Vault server.
+  const [target] = [
+    ...outdated.filter(isCertain),
+    ...outdated.filter(({ workload }) => !workload.isVaultServer),
+  ]
+    .filter((each) => each.maySync)
+    .map(({ reader }) => formatObjectName(reader));
   return {
     lines: [
       ...reasonsOf(
@@ -97,7 +107,7 @@ export function outdatedFacts(overviews: readonly Overview[]): ResultFacts {
   if (overviews.some(({ survey }) => survey.depth === 'unready')) return {};
   return {
     outdatedWorkloads: overviews
-      .flatMap(({ outdated }) => outdated)
+      .flatMap(({ outdated }) => outdated.filter(isCertain))
       .map(({ workload, reader }) => ({
         kind: workload.kind,
         name: formatObjectName(workload),

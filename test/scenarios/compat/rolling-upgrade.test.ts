@@ -8,6 +8,7 @@ import { describeMetrics } from './support/metrics.ts';
 import { addNewApps, moveAppIn } from './support/new-apps.ts';
 import { locksByOperation, namesWritten, recordLeases } from './support/observations.ts';
 import { missingNames, type NameLists, newestRelease, releases, sortedSet } from './support/releases.ts';
+import { withCurrentNames } from './support/replaced-fields.ts';
 import { finishWork, startWork } from './support/scenario.ts';
 
 let leases: readonly KubeObject[];
@@ -49,7 +50,7 @@ test('metrics keep their types, labels, command names and error codes', () => {
 describe('the newest release can read', () => {
   test.each(Object.entries(newestRelease().read('stored/record-schemas')))('%s records', (role, schema) => {
     const records = leases.filter((lease) => roleOf(lease) === role && hasRecord(lease)).map(recordOf);
-    const open = withUnknownFields(schema);
+    const open = withCurrentNames(withUnknownFields(schema));
     expect(sortedSet(records.flatMap((record) => violations(open, record)))).toEqual([]);
   });
 
@@ -59,7 +60,7 @@ describe('the newest release can read', () => {
       const journals = leases.filter((lease) => roleOf(lease) === 'journal').map(journalOf);
       const states = journals.filter((journal) => journal.kind === kind).map(({ state }) => state);
       expect(states).not.toEqual([]);
-      const open = withUnknownFields(schema);
+      const open = withCurrentNames(withUnknownFields(schema));
       expect(sortedSet(states.flatMap((state) => violations(open, state)))).toEqual([]);
     },
   );

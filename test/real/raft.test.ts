@@ -56,16 +56,16 @@ async function seen(): Promise<Record<string, string>> {
  * The state that the bot sees if it knows no nodes, and a load balancer sends it to this one. An OpenBao standby may answer
  * reads without a leader, so the bot needs its login, and keeps its client between polls, to find that writes fail.
  */
-async function watchThrough({ address }: Replica): Promise<() => Promise<string>> {
+async function watchThrough({ address }: Replica): Promise<() => Promise<string | undefined>> {
   const tokenFile = join(cluster().folder, 'raft-token');
   const auth = { kind: 'kubernetes', mount: 'kubernetes', role: 'chatelaine', tokenFile } as const;
   const balanced = connectVault({ address, mount: VaultMount.parse('kv'), auth, log: silentLog });
-  onTestFinished(() => balanced.close());
+  onTestFinished(async ({ task }) => {
+    if (task.result?.state === 'fail') console.error(address, await balanced.vault.fault(call()));
+    await balanced.close();
+  });
   await expect.poll(() => balanced.vault.fault(call(), 0)).toBeUndefined();
-  return async () => {
-    const [node] = await balanced.vault.replicas(call());
-    return `${node?.state}, with the fault ${JSON.stringify(await balanced.vault.fault(call()))}`;
-  };
+  return async () => (await balanced.vault.replicas(call()))[0]?.state;
 }
 
 interface Said {
@@ -159,7 +159,7 @@ describe('three Raft nodes', () => {
       // OpenBao 2.6 and later omit is_self when it is false.
       expect(leader.body.is_self ?? false).toBe(isActive);
       expect(health).toBe(isActive ? 200 : 429);
-      await expect.poll(await watchThrough(replica), { timeout: 20_000 }).toMatch(/^active,/);
+      await expect.poll(await watchThrough(replica), { timeout: 20_000 }).toBe('active');
     }
   });
 
@@ -292,7 +292,7 @@ describe('the whole cluster', () => {
     await expect
       .poll(async () => Object.values(await seen()).toSorted())
       .toEqual(['sealed', 'sealed', 'standby']);
-    await expect.poll(watchers[vault.replicas.indexOf(alone)]).toMatch(/^standby,/);
+    await expect.poll(watchers[vault.replicas.indexOf(alone)]).toBe('standby');
   });
 
   test('when sealed, reports the seal on each node and serves nothing else', async () => {

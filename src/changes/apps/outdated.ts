@@ -36,7 +36,7 @@ export async function findOutdated(
   const newestOf = ({ reader, workload }: Consumer): readonly NewestValue[] => {
     // As in `status`, a path that it only finds doesn't count.
     const stored = pathsOf(reader).flatMap((path) => byPath.get(path) ?? []);
-    // Vault renews the others by itself, so a doubt about a mounted file would never end.
+    // Vault rotates database credentials on its own, so an app that mounts them would be listed again after each rotation.
     if (isRereadingUnknown(workload)) return stored;
     return [
       ...stored,

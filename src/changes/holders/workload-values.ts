@@ -23,7 +23,7 @@ export function isBehind(consumer: ObservedConsumer, newest: NewestValue, answer
   return newest.isReadBy(consumer.reader) && hasUsedKeys(consumer, newest) === answer;
 }
 
-/** Whether a workload still has an older value than one of these, unless it rereads a file, which may be unknown. */
+/** Whether a workload started with an older value than one of these. If `isRereadingUnknown`, it may have the new one. */
 export function isOutdated(consumer: ObservedConsumer, newest: readonly NewestValue[]): boolean {
   return newest.some((each) => isBehind(consumer, each, 'no') && !mayHaveReloaded(consumer, each));
 }

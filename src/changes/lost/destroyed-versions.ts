@@ -1,4 +1,4 @@
-/** Finds a version that a Secret or running pods may have, and whose keys can't be compared with the newest any more. */
+/** Finds a version that a Secret or running pods may have, and whose keys Vault can't list. */
 
 import type { Call } from '../../core/async/call.ts';
 import type { VaultPath } from '../../core/names/names.ts';

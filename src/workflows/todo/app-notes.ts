@@ -70,7 +70,7 @@ function outdatedLines(outdated: readonly Consumer[]): readonly string[] {
 /** Names the pods that wait, counts the outdated workloads, with a button for one, and says what wasn't checked. */
 export function appNotes(overviews: readonly Overview[]): Required<Pick<Card, 'lines' | 'actions'>> {
   const outdated = overviews.flatMap((each) => each.outdated);
-  // A mere doubt never restarts a Vault server.
+  // A sync doesn't restart a Vault server for a mounted file, so the button wouldn't help.
   const [target] = [
     ...outdated.filter(isCertain),
     ...outdated.filter(({ workload }) => !workload.isVaultServer),

@@ -60,10 +60,7 @@ async function watchThrough({ address }: Replica): Promise<() => Promise<string 
   const tokenFile = join(cluster().folder, 'raft-token');
   const auth = { kind: 'kubernetes', mount: 'kubernetes', role: 'chatelaine', tokenFile } as const;
   const balanced = connectVault({ address, mount: VaultMount.parse('kv'), auth, log: silentLog });
-  onTestFinished(async ({ task }) => {
-    if (task.result?.state === 'fail') console.error(address, await balanced.vault.fault(call()));
-    await balanced.close();
-  });
+  onTestFinished(() => balanced.close());
   await expect.poll(() => balanced.vault.fault(call(), 0)).toBeUndefined();
   return async () => (await balanced.vault.replicas(call()))[0]?.state;
 }
@@ -275,7 +272,8 @@ describe('the whole cluster', () => {
     await settled();
     const watchers = await Promise.all(vault.replicas.map(watchThrough));
     await vault.seal(await vault.active());
-    await vault.seal(await vault.active());
+    // A leader that restarts keeps its lock, so the last node redirects writes to it.
+    await vault.restart(await vault.active());
     const alone = await findWhere(false);
     const { seal, leader, health } = await until(
       async () => {
@@ -288,7 +286,6 @@ describe('the whole cluster', () => {
     expect([seal.body.sealed, leader.status, health]).toEqual([false, 200, 429]);
     expect(leader.body).toMatchObject({ ha_enabled: true });
     expect(leader.body.is_self).toBeFalsy();
-    // It may have won the election that the second seal began, and then leads until it notices that it is alone.
     await expect
       .poll(async () => Object.values(await seen()).toSorted())
       .toEqual(['sealed', 'sealed', 'standby']);

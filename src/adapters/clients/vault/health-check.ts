@@ -54,7 +54,7 @@ export class HealthCheck {
       status = response.status;
       return response;
     } finally {
-      if (status >= 500) this.#wroteAt = Number.NEGATIVE_INFINITY;
+      if (isFailure(status)) this.#wroteAt = Number.NEGATIVE_INFINITY;
       else if (writes && status < 300) this.#wroteAt = this.#now();
     }
   }
@@ -179,7 +179,7 @@ export class HealthCheck {
     cause: VaultFault['cause'],
     hasStored = false,
   ): Promise<VaultFault> {
-    this.#failsWrites = !hasStored && (status === undefined ? cause === 'writes-failing' : status >= 500);
+    this.#failsWrites = !hasStored && (status === undefined ? cause === 'writes-failing' : isFailure(status));
     if (status === 429) return { cause: 'rate-limited', why: problem };
     const { connection, address, namespace } = this.#options;
     return this.#limited(async (signal) => {
@@ -201,6 +201,11 @@ export class HealthCheck {
 }
 
 type Failure = Pick<ChatelaineError, 'problem' | 'status'>;
+
+/** As opposed to a refusal. A standby that can't forward a request redirects it to the last leader, which may be gone. */
+function isFailure(status: number): boolean {
+  return status >= 500 || isRedirect(status);
+}
 
 function faultOfSilence(error: NoResponse, signal: AbortSignal): VaultFault {
   const { certificate, certificateNames, isSent } = error;

@@ -189,6 +189,15 @@ test.each<[string, Status, Status]>([
   expect((await vault.fault(call))?.cause).toBe(cause);
 });
 
+test('a redirected request makes the next check send a probe', async () => {
+  let status = 200;
+  const vault = await openScripted(() => status);
+  await vault.fault(call);
+  status = 307;
+  await expect(vault.metadata(path, call)).rejects.toThrow();
+  expect((await vault.fault(call))?.cause).toBe('unreachable');
+});
+
 test.each([
   [500, 'writes-failing'],
   [403, 'login-refused'],

@@ -88,6 +88,7 @@ test('a write to a sealed namespace has changed nothing', () => {
 
 test.each([
   ['2.6.2', 500, 'standby'],
+  ['2.6.2', 307, 'standby'],
   ['2.6.2', 403, 'active'],
   ['2.4.0', 500, 'active'],
 ])(

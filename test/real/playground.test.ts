@@ -2,7 +2,7 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readdir, readFile, readlink, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { isFullRun } from '../support/sample.ts';
@@ -107,7 +107,7 @@ describe.runIf(isFullRun)('the playground on real servers', () => {
   });
 
   test('says what to install if nothing is built and Go is missing', async () => {
-    const nowhere = { PATH: dirname(process.execPath), XDG_CACHE_HOME: join(folder, 'cache') };
+    const nowhere = { PATH: join(folder, 'no-programs'), XDG_CACHE_HOME: join(folder, 'cache') };
     const [code] = await once(play(['--say', '/vault status'], nowhere), 'close');
     expect(code).toBe(2);
     expect(said.err).toContain('Install Go');

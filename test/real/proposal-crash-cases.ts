@@ -14,12 +14,12 @@ export interface Scenario {
 export const scenarios = {
   live: {
     what: 'a new secret',
-    line: (app) => `/secret new media/${app} api-key --category application`,
+    line: (app) => `/secret new media/${app} ${keyOf(app)} --category application`,
     end: 'merge',
   },
   closed: {
     what: 'a new secret that is closed',
-    line: (app) => `/secret new media/${app} api-key --category application`,
+    line: (app) => `/secret new media/${app} ${keyOf(app)} --category application`,
     end: 'close',
   },
   added: {
@@ -110,6 +110,11 @@ export const cases: readonly Case[] = [
 /** The names are more than a typo apart, or the bot would suggest the values of a case that has ended. */
 function appNameOf(index: number): string {
   return `app-${index.toString(36).repeat(3)}`;
+}
+
+/** The bot would also suggest the values of an ended case that has the same key. */
+export function keyOf(app: string): string {
+  return `${app}-api-key`;
 }
 
 export const calm: readonly Case[] = (Object.keys(scenarios) as ScenarioName[]).map((scenario) => ({

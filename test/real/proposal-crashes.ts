@@ -26,6 +26,7 @@ import {
   type Case,
   calm,
   cases,
+  keyOf,
   type Phase,
   type Scenario,
   type ScenarioName,
@@ -158,12 +159,12 @@ async function openApp(
 ): Promise<() => Promise<unknown>> {
   const { adminApi, vault } = cluster;
   if (isThere) {
-    const body = { options: { cas: 0 }, data: { 'api-key': 'of-before' } };
+    const body = { options: { cas: 0 }, data: { [keyOf(app)]: 'of-before' } };
     await vaultCall(vault.address, vault.rootToken)('POST', `kv/data/media/${app}`, body);
   }
   await homelab.change(
     `Add ${app}`,
-    appFiles(app, isThere ? { 'externalsecret.yaml': readsByName(app, ['api-key']) } : {}),
+    appFiles(app, isThere ? { 'externalsecret.yaml': readsByName(app, [keyOf(app)]) } : {}),
   );
   const undeploy = await deploy(app);
   const secret = `/apis/external-secrets.io/v1/namespaces/media/externalsecrets/${app}`;
@@ -371,7 +372,7 @@ async function endOf(
     // A proposal may be closed before the leader first polls it.
     status: merged && (await gitea.admin.need('GET', `${at}/commits/${head.sha}/status`)).state,
     hasBranch: (await gitea.admin.call('GET', `${at}/branches/${encodeURIComponent(branch)}`)).status,
-    keys,
+    keys: keys.map(calmly),
     values,
     isDeleted: (metadata?.versions[String(versions)].deletion_time ?? '') !== '',
     proven: calmly(metadata?.custom_metadata?.['chatelaine-proven'] ?? ''),

@@ -66,7 +66,7 @@ async function expectWorkingCli(user: Shell): Promise<void> {
   expect((await user.run('chatelaine docs SECURITY.md')).stdout).toMatch(/^# Security/);
 }
 
-async function expectCompleteCopy(user: Shell): Promise<void> {
+async function expectCompleteCopy(user: Shell, libraries: readonly string[] = []): Promise<void> {
   expect((await readdir(user.installed)).toSorted()).toEqual([
     'CHANGELOG.md',
     'LICENSE',
@@ -75,6 +75,7 @@ async function expectCompleteCopy(user: Shell): Promise<void> {
     'dist',
     'docs',
     'manifests',
+    ...libraries,
     'package.json',
   ]);
   // Every copy has the same files, so it is enough to test the longer commands with one.
@@ -126,8 +127,9 @@ describe.each(sampled)('with npm %i', { timeout: installTimeoutMs }, (npm) => {
 });
 
 if (isFullRun) {
+  // This npm also installs the libraries that package.json lists, although the bundle contains them.
   test('a Git URL installs a complete copy with npm 12', { timeout: installTimeoutMs }, async () =>
-    expectCompleteCopy(await installCopy('GIT_URL', strictest)),
+    expectCompleteCopy(await installCopy('GIT_URL', strictest), ['node_modules']),
   );
 }
 

@@ -164,6 +164,13 @@ export function hasRead(reader: SyncedSecret, newest: NewestValue): boolean {
   return read >= Math.floor(Date.parse(newest.writtenAt) / 1000) * 1000;
 }
 
+/** Whether the ExternalSecret's Secret has values, and they are from before this one. */
+export function hasOlderValues(reader: SyncedSecret, newest: NewestValue): boolean {
+  return (
+    Boolean(reader.syncedResourceVersion) && reader.secretHolds !== 'nothing' && !hasRead(reader, newest)
+  );
+}
+
 /**
  * Returns the time from which the ExternalSecret's Secret has had the value, or infinity if that is unknown. The bot
  * can't read Secrets, so this is the last sync, or an earlier one that must have delivered the value.

@@ -9,7 +9,7 @@ import { hasOutsideWrites } from '../../keys/metadata/values/records.ts';
 import { takesWhole } from '../../keys/selection/removed.ts';
 import { pathStateOf } from '../../keys/state/path.ts';
 import { consumersOfReaders, observeConsumers } from '../delivery/observe-pods.ts';
-import { hasRead, newestVersion } from '../holders/newest-value.ts';
+import { hasOlderValues, newestVersion } from '../holders/newest-value.ts';
 import { isBehind } from '../holders/workload-values.ts';
 
 /**
@@ -30,9 +30,7 @@ export async function findDestroyedVersionInUse(
   const write = Math.max(...writes);
   const written = newestVersion(path, { ...metadata, currentVersion: write });
   const isTaker = (reader: SyncedSecret): boolean => takesWhole(reader, path);
-  const hasOlderValues = (reader: SyncedSecret): boolean =>
-    Boolean(reader.syncedResourceVersion) && reader.secretHolds !== 'nothing' && !hasRead(reader, written);
-  if (synced.filter(isTaker).some(hasOlderValues)) return write - 1;
+  if (synced.filter(isTaker).some((each) => hasOlderValues(each, written))) return write - 1;
   const takers = restarted.filter(isTaker);
   const consumers = await observeConsumers(context, consumersOfReaders(context.workloads, takers));
   return consumers.some((each) => isBehind(each, written, 'no')) ? write - 1 : undefined;

@@ -7,6 +7,7 @@ import type { SecretMetadata, Vault } from '../../core/ports/vault.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import { LeakedObjects } from '../../keys/leaks/leaked-objects.ts';
 import { keysInUse } from '../../keys/leaks/path-record.ts';
+import type { Dated } from '../../keys/metadata/dates.ts';
 import { findUnreplacedLeaks } from '../../keys/state/leaks-in-use.ts';
 import { findOpenUnlistedLeak } from '../../keys/state/unlisted-leak.ts';
 import { isReadable, type Loss } from './find.ts';
@@ -38,7 +39,7 @@ export function findLeakOfDeletedVersion(metadata: SecretMetadata): LostLeak | u
 
 /** Without `keys`, any key counts. */
 export function findLeakAmongKeys(
-  metadata: SecretMetadata,
+  metadata: Dated,
   keys: readonly KeyName[] | undefined,
 ): LostLeak | undefined {
   const leaked = findUnreplacedLeaks({}, metadata).map(({ key }) => key);

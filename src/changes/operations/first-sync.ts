@@ -11,8 +11,8 @@ import { type RemovalRules, recordRemovals } from '../lost/record-removals.ts';
 export async function syncFirstCluster(
   context: StepContext<DeliveryState>,
   written?: VaultWrite,
-  { acceptsRemovals }: Pick<RemovalRules, 'acceptsRemovals'> = {},
+  rules: Omit<RemovalRules, 'written'> = {},
 ): Promise<void> {
-  await recordRemovals(context, { written, acceptsRemovals });
+  await recordRemovals(context, { ...rules, written });
   await syncReaders(splitByCluster(context)[0].context, written);
 }

@@ -42,9 +42,13 @@ export interface VersionState
   readonly properties: readonly KeyChoice[];
   /** For a rollback, the version that is copied. */
   readonly restores?: number | undefined;
-  /** For a rollback, whether it brings a leaked value back. */
+  /** For a rollback, whether it brings a leaked value back, and which keys it removes. */
   readonly effects?:
-    | { readonly isLeaked?: true | undefined; readonly leakedKeys?: KeyName[] | undefined }
+    | {
+        readonly isLeaked?: true | undefined;
+        readonly leakedKeys?: KeyName[] | undefined;
+        readonly removed?: KeyName[];
+      }
     | undefined;
   readonly passwordChange?: 'none' | 'unknown' | undefined;
   readonly awaitedKeys?: KeyName[] | undefined;

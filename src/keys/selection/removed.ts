@@ -38,6 +38,19 @@ export function takesWhole({ reads }: SyncedSecret, path: VaultPath): boolean {
   );
 }
 
+/** Whether the ExternalSecret names the key in the path's newest version, or takes it with the others and uses it. */
+export function takesKey(reader: SyncedSecret, path: VaultPath, key: KeyName): boolean {
+  const named = reader.reads.flatMap((read) =>
+    read.path === path && read.version === undefined ? (read.property ?? []) : [],
+  );
+  return includesKey(named, key) || takesWithPath(reader, path, key);
+}
+
+/** Whether the ExternalSecret would deliver the key, and still sync without it. */
+export function takesWithPath(reader: SyncedSecret, path: VaultPath, key: KeyName): boolean {
+  return takesWhole(reader, path) && (!reader.template || includesKey(reader.template.takes, key));
+}
+
 const maxVersionsCompared = 10;
 
 /** Everything that the former keys depend on, because the keys of a version never change. */

@@ -12,7 +12,7 @@ const fixedTexts = {
     'This undo brings back a value that was revoked or has expired, so the app may stop working.',
   'no-way-back': `${noWayBack.message}.`,
   'read-by-vault':
-    'Does the Vault server need this value to start or unseal? Its own pods read it, and will get the new one.',
+    'Does the Vault server need this value to start or unseal? Its own pods read the Secret. Once they restart, they may have to be unsealed.',
   'drops-working-version':
     'This write makes Vault drop the last version that is known to work. To keep it, raise `max_versions` for the path first.',
   'drops-encryption-key':

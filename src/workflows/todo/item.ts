@@ -2,6 +2,7 @@
 
 import type { UnmetReference } from '../../changes/apps/unmet.ts';
 import type { Loss } from '../../changes/lost/find.ts';
+import type { RemovedKey } from '../../changes/lost/removed-keys.ts';
 import type { Text } from '../../core/cards/card.ts';
 import type { SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
 import type { StaticRole } from '../../core/ports/vault.ts';
@@ -18,6 +19,8 @@ import type { WayBack } from '../../keys/state/way-back.ts';
 
 /** Something that can need work: a KV path, a static role, a failing ExternalSecret, or a Secret that workloads need. */
 export interface Subject {
+  /** The keys that are gone from Vault, and that an app may still have. */
+  readonly removed?: readonly RemovedKey[] | undefined;
   /** A KV path, or a role's credentials path. A failing ExternalSecret has its first path that exists, if any. */
   readonly path: string | undefined;
   readonly mount?: string | undefined;

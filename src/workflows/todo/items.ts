@@ -2,6 +2,7 @@
 
 import type { UnmetReference } from '../../changes/apps/unmet.ts';
 import { isReadable, type Loss, likelyLossOf } from '../../changes/lost/find.ts';
+import type { RemovedKey } from '../../changes/lost/removed-keys.ts';
 import type { Call } from '../../core/async/call.ts';
 import { mapInTurns } from '../../core/async/map-in-turns.ts';
 import { formatObjectName } from '../../core/names/names.ts';
@@ -56,6 +57,7 @@ export interface FailingSecret {
 /** All are required, so that no view can have a shorter list than another. */
 interface WorkInputs extends Pick<UnrecordedWrites, 'unrecorded'>, Pick<PathSurroundings, 'workloads'> {
   readonly catalog: Catalog;
+  readonly removed: ReadonlyMap<string, readonly RemovedKey[]>;
   readonly failing: readonly FailingSecret[];
   /** Nobody knows which mount these read. */
   readonly withoutStore: readonly OtherExternalSecret[];
@@ -66,7 +68,17 @@ interface WorkInputs extends Pick<UnrecordedWrites, 'unrecorded'>, Pick<PathSurr
 
 /** Lists the items, including the dismissed ones, most urgent first. */
 export async function findWork(
-  { catalog, unrecorded, failing, withoutStore, unmet, workloads, todoSources, defersSteps }: WorkInputs,
+  {
+    catalog,
+    removed,
+    unrecorded,
+    failing,
+    withoutStore,
+    unmet,
+    workloads,
+    todoSources,
+    defersSteps,
+  }: WorkInputs,
   now: number,
   call: Call,
 ): Promise<readonly WorkItem[]> {
@@ -98,6 +110,7 @@ export async function findWork(
     return {
       mount,
       unrecordedVersions,
+      removed: removed.get(each.path),
       surroundings,
       dailyLimit,
       readAgain,

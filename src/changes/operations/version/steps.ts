@@ -7,6 +7,7 @@ import type { MetadataPatch, SecretValues } from '../../../core/ports/vault.ts';
 import type { OperationStep, StepContext, WatchContext } from '../../../engine/operation.ts';
 import type { VersionChange } from '../../../keys/metadata/changes.ts';
 import type { StoredEntries } from '../../../keys/metadata/lists.ts';
+import type { FormerKey } from '../../../keys/selection/removed.ts';
 import { afterDelivery } from '../../delivery/after-delivery.ts';
 import { isVerifiedEverywhere } from '../../delivery/inventory.ts';
 import { restartClusters } from '../../delivery/pipeline.ts';
@@ -50,7 +51,9 @@ export function versionSteps<State extends VersionState>(
       noteLateLeak(context, metadata, action === 'rollback');
       return moreMetadata?.(context.state, metadata) ?? {};
     });
-  const sync = unlessAwaited<State>((context) => syncAndTest(context, writeOf(context)));
+  const sync = unlessAwaited<State>((context) =>
+    syncAndTest(context, writeOf(context), { undone: undoneKeys(context.state) }),
+  );
   return [
     { name: 'prepare', run: prepare },
     { name: write.name, run: (context) => write.run(context).then(() => aimLoginChecks(context)) },
@@ -71,6 +74,10 @@ export function versionSteps<State extends VersionState>(
     // Last comes the undo, even after an error: engine/run.ts calls `startAfter` in rollback/trigger.ts, which
     // hands over to a rollback if the value broke an app or was refused. Otherwise, verdict/verdict.ts colours the card.
   ] as const satisfies readonly OperationStep<State>[];
+}
+
+function undoneKeys({ effects, before }: VersionState): readonly FormerKey[] | undefined {
+  return effects?.removed?.map((key) => ({ key, version: before }));
 }
 
 /** Skips a step of the delivery if a pull request has yet to write other keys, and then delivers this version too. */

@@ -24,7 +24,7 @@ export const limits: Guard = async (change, context) => {
 
 /** The limit may have been lowered, or the path written, while the request waited. */
 async function findDroppedByWrite(
-  { path, limitCheck }: PlannedWrite,
+  { path, limitCheck, entered }: PlannedWrite,
   context: GuardContext,
 ): Promise<readonly GuardFinding[]> {
   if (limitCheck === undefined) return [];
@@ -38,16 +38,16 @@ async function findDroppedByWrite(
     { code: 'drops-version', subject: path, id: findingId(code, `${vault.mount}/${path}`), names: [text] },
   ];
   if (destroysCurrentVersion({ metadata, limit })) return found(noWayBack.reason, noWayBack.message);
-  const dropped = await findDroppedVersion(context, { path, metadata, limit, count: 1, restores });
+  const dropped = await findDroppedVersion(context, { path, metadata, limit, count: 1, restores, entered });
   return dropped === undefined ? [] : found(reasonOfDrop(dropped), describeDroppedVersion(dropped));
 }
 
 const findDroppedByAdditions: Guard = async ({ creations, target }, context) => {
   const additions = creations.filter(({ how, metadata }) => how === 'add' && metadata.currentVersion > 0);
-  const found = additions.map(async ({ path, metadata }): Promise<readonly GuardFinding[]> => {
+  const found = additions.map(async ({ path, metadata, entered }): Promise<readonly GuardFinding[]> => {
     const limit = await context.vault.versionLimit(metadata, context.call);
     assertNoRefusal([checkPinsSurvive(context, { path, metadata, limit })], `adding to ${target}`);
-    const dropped = await findDroppedVersion(context, { path, metadata, limit, count: 1 });
+    const dropped = await findDroppedVersion(context, { path, metadata, limit, count: 1, entered });
     if (dropped === undefined) return [];
     const names = [describeDroppedVersion(dropped)];
     return [{ code: 'drops-version', subject: `${path} ${dropped.version}`, names }];

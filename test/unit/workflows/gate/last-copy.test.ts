@@ -118,12 +118,12 @@ describe('an ExternalSecret that extracts a path, finds no data and stays Ready'
     ['a deleted version', true],
     ['a destroyed version', true],
     ['a removed key', false],
-  ] as const)('after %s, is on the to-do list: %s', async (loss, isListed) => {
+  ] as const)('after %s, has an item, which calls the path lost: %s', async (loss, isLost) => {
     const { harness } = open(loss, 'token', retained);
     harness.cluster.failed = [];
     const card = await harness.ask('secret todo');
-    expect(wordsOf(card).includes(`Vault has lost the values at ${path}`)).toBe(isListed);
-    expect(JSON.stringify(card).includes(`Show how to recover ${path}`)).toBe(isListed);
+    expect(wordsOf(card).includes(`Vault has lost the values at ${path}`)).toBe(isLost);
+    expect(JSON.stringify(card)).toContain(`Show how to recover ${path}`);
   });
 });
 

@@ -12,7 +12,8 @@ export interface FileReplacement {
   readonly keys: readonly KeyName[];
   /** Set if the request says to generate the values. */
   readonly format?: RecipeOptions | undefined;
-  readonly fromFile?: string | undefined;
+  /** One file for each key, in their order. */
+  readonly fromFile?: readonly string[] | undefined;
   readonly reason: string | undefined;
   /** The flags that were given, but only apply to values in Vault. */
   readonly notApplicable: readonly string[];

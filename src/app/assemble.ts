@@ -1,6 +1,7 @@
 /** Wires the adapters, the engine and the dispatcher together, for the bot and for the CLI. */
 
 import { randomBytes, randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { commands } from '../../commands/index.ts';
 import type { KubernetesAdapter } from '../adapters/cluster/connect.ts';
@@ -302,5 +303,5 @@ function valueFilesOf(
   { readValueFile, promptForValues }: StartOptions,
   pendingValues: PendingValues,
 ): ValueFiles | undefined {
-  return readValueFile && { read: readValueFile, prompt: promptForValues, pendingValues };
+  return readValueFile && { read: readValueFile, exists: existsSync, prompt: promptForValues, pendingValues };
 }

@@ -1,10 +1,12 @@
 /** Stops `--own-login` in a cluster that has a bot, whose freezes, locks and approvals it would bypass. */
 
+import { existsSync } from 'node:fs';
 import type { Surveyor } from '../../adapters/cluster/survey.ts';
+import { pairFiles } from '../../changes/entry/key-files.ts';
 import type { Call } from '../../core/async/call.ts';
 import { isRecoverable } from '../../core/async/interruption.ts';
 import { ChatelaineError, errorBeforeChange } from '../../core/errors.ts';
-import { formatObjectName } from '../../core/names/names.ts';
+import { formatObjectName, KeyName } from '../../core/names/names.ts';
 import { isPasswordLike } from '../../core/value-shapes.ts';
 import { typedCommand } from '../../interfaces/dispatcher/help.ts';
 import { quoteForShell, splitMarkup } from '../../interfaces/terminal/shell-commands.ts';
@@ -33,7 +35,7 @@ export async function assertNoBot(
   });
   if (bot === undefined) return;
   const { account, deployment } = bot;
-  const input = request.rawArgs['fromFile'] === undefined ? [] : ['-i'];
+  const input = hasOneFile(request) ? ['-i'] : [];
   throw new ChatelaineError({
     code: 'config-invalid',
     activity,
@@ -50,11 +52,22 @@ export async function assertNoBot(
   });
 }
 
-/** The pod can't read the user's file, so the value goes through standard input. */
-function inPod(cli: string, { command, rawArgs }: TypedRequest, more: readonly string[]): string {
+function hasOneFile({ rawArgs }: TypedRequest): boolean {
+  return typeof rawArgs['fromFile'] === 'string';
+}
+
+/** The pod can't read the user's files. One value goes through standard input, and for several the bot says how to enter them. */
+function inPod(cli: string, request: TypedRequest, more: readonly string[]): string {
+  const { command, rawArgs } = request;
   const { plan: _plan, ownLogin: _ownLogin, fromFile, ...args } = rawArgs;
-  const { line } = typedCommand(command, fromFile === undefined ? args : { ...args, fromFile: '-' });
-  const redirect = fromFile === undefined ? [] : ['< FILE'];
+  const typed = KeyName.array().catch([]).parse(args['properties']);
+  const paired = fromFile && pairFiles({ exists: existsSync }, typed, [fromFile].flat().map(String));
+  const { line } = typedCommand(command, {
+    ...args,
+    ...(paired && { properties: paired.keys }),
+    ...(hasOneFile(request) && { fromFile: '-' }),
+  });
+  const redirect = hasOneFile(request) ? ['< FILE'] : [];
   // Someone who reports a leak may type the value itself.
   const words = splitMarkup(line).map((word) =>
     command.name === 'secret leaked' && isPasswordLike(word) ? 'KEY' : word,

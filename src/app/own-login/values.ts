@@ -15,7 +15,7 @@ export function readOnce(read: ValueFiles['read']): ValueFiles['read'] {
   };
 }
 
-const fileAdvice = 'Pass it with --from-file: FILE for `set`, or KEY=FILE for `new`.';
+const fileAdvice = 'Pass it with --from-file KEY=FILE.';
 
 /** `fromFiles` has the values that need no prompt. */
 export function promptOnce(

@@ -32,6 +32,7 @@ export interface FileValue {
 /** Only the CLI has this. Threat: a Slack user or an agent copies one of the bot's own files into a secret. */
 export interface ValueFiles {
   read(file: string, call: Call): Promise<FileValue>;
+  exists(file: string): boolean;
   /** Asks the person at the terminal, once for each path and set of keys. Only with `--own-login`. */
   readonly prompt?:
     | ((request: ValuePrompt, call: Call) => Promise<ReadonlyMap<KeyName, FileValue>>)
@@ -73,16 +74,17 @@ export async function writeEntered(
   plan: PlanWithValues,
 ): Promise<CommandReply> {
   const values = new Map([...entered].map(([key, { value }]) => [key, value]));
-  const warnings = new Set(
-    [...entered.values()].flatMap(({ notes }) => notes.map((note) => fileNotes[note])),
-  );
   const write = await plan(values);
   void pendingValues.add(context.requestId, values);
   try {
-    return { operationCard: await write.start(context, [...warnings]) };
+    return { operationCard: await write.start(context, describeFileNotes(entered)) };
   } finally {
     pendingValues.drop(context.requestId);
   }
+}
+
+export function describeFileNotes(entered: ReadonlyMap<KeyName, FileValue>): string[] {
+  return [...new Set([...entered.values()].flatMap(({ notes }) => notes.map((note) => fileNotes[note])))];
 }
 
 export function valueFileError(problem: string, next = 'Check the input of --from-file.'): ChatelaineError {

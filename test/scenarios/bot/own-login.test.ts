@@ -411,6 +411,9 @@ test('it stops where a bot is installed, even during the prompt, or if it can’
   expect(local.text.replace(/--context \S+/, '--context NAME')).toContain(
     `kubectl exec -n home -i --kubeconfig config --context NAME deploy/bot -- /nodejs/bin/node /app/chatelaine.js secret set ${app} api-key --from-file - < FILE`,
   );
+  const several = await run(`secret set ${app} --from-file one=a.txt --from-file two=b.txt`);
+  expect(several.text).toContain(`secret set ${app} one two`);
+  expect(several.text).not.toContain('--from-file');
   expect([blind, remote, local].map(({ code, writes }) => [code, writes])).toEqual(
     Array.from({ length: 3 }, () => [1, []]),
   );

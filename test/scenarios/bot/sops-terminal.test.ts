@@ -1,4 +1,7 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openShell, type Shell } from './run-terminal.ts';
 
 /* Tests SOPS files in the CLI, which has no cache, no one-time page and no pod that keeps running. */
@@ -28,4 +31,16 @@ test('a value from standard input only leaves the process as ciphertext', async 
   const { gitHost, transcript } = shell.world;
   expect(gitHost.pulls()).toHaveLength(1);
   expect(out + err + JSON.stringify(transcript)).not.toContain('piped-7f12');
+});
+
+test('several keys each get their own file', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'keys-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  await writeFile(join(directory, 'hosts'), 'git.example ssh-ed25519 AAAA');
+  const { out } = await run(
+    `set github-deploy-key --from-file identity=- --from-file known_hosts=${directory}/hosts`,
+    'a-new-identity',
+  );
+  expect(out).toContain('waiting for approval');
+  expect(JSON.stringify(shell.world.gitHost.pulls()[0])).toMatch(/identity.*known_hosts/);
 });

@@ -1,8 +1,12 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
 import { readValueFile } from '../../../src/app/value-file.ts';
 import { openShell } from '../../scenarios/bot/run-terminal.ts';
 import { openHarness, shownText } from '../../support/harness.ts';
+import { until } from '../../support/until.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 
@@ -60,4 +64,35 @@ test('the CLI replaces an expiring token from standard input, and confirms its r
   const { code, out } = await run('secret todo media --exit-code --json');
   expect([code, JSON.parse(out).result.todo]).toMatchObject([3, [{ kind: 'expiring', key: 'api-key' }]]);
   expect(shell.printed.join()).not.toContain('from-the-vendor');
+}, 180_000);
+
+test('the CLI sets a TLS pair in one write, or not at all', async () => {
+  const shell = await openShell({});
+  const directory = await mkdtemp(join(tmpdir(), 'pair-'));
+  onTestFinished(() => Promise.all([shell.close(), rm(directory, { recursive: true })]));
+  const { vault, kubernetes } = shell.world;
+  vault.write('media/tls', { 'tls.crt': 'old-certificate', 'tls.key': 'old-key' }, 'admin');
+  const { apiVersion, kind, spec } = kubernetes.object('ExternalSecret', 'media', 'jellyfin');
+  kubernetes.put({
+    apiVersion,
+    kind,
+    metadata: { namespace: 'media', name: 'tls' },
+    spec: {
+      secretStoreRef: spec.secretStoreRef,
+      dataFrom: [{ extract: { key: 'media/tls' } }],
+      target: { template: { type: 'kubernetes.io/tls' } },
+    },
+  });
+  await until('the first sync', () => kubernetes.object('Secret', 'media', 'tls'));
+  const file = join(directory, 'a=b.pem');
+  const set = () =>
+    shell.run(
+      `secret set media/tls tls.key tls.crt --from-file tls.crt=- --from-file tls.key=${file}`.split(' '),
+      { input: 'new-certificate' },
+    );
+  expect((await set()).err).toContain('ENOENT');
+  await writeFile(file, 'new-key');
+  await set();
+  expect(vault.read('media/tls')?.data).toEqual({ 'tls.crt': 'new-certificate', 'tls.key': 'new-key' });
+  expect(vault.versions('media/tls')).toHaveLength(2);
 }, 180_000);

@@ -4,7 +4,8 @@ import type { CommandReply, KeyAssumption } from '../../../core/cards/card.ts';
 import { vendorOf } from '../../../keys/answer/assumption.ts';
 import { answersAt } from '../../../keys/answer/read.ts';
 import { hasKey, readKeyTree } from '../../../keys/selection/nested.ts';
-import { enterAtPrompt, type TerminalContext, valueFileError, writeEntered } from '../../entry/terminal.ts';
+import { readKeyFiles, requireValueFiles } from '../../entry/key-files.ts';
+import { enterAtPrompt, type TerminalContext, writeEntered } from '../../entry/terminal.ts';
 import { planSet, type SetContext, type SetOptions } from './plan.ts';
 import { planSetWrite } from './set.ts';
 import { type SetState, setType } from './state.ts';
@@ -12,19 +13,17 @@ import { type SetState, setType } from './state.ts';
 export async function setFromFile(
   context: TerminalContext & SetContext,
   options: SetOptions,
-  file: string,
+  files: readonly string[],
 ): Promise<CommandReply> {
-  const { valueFiles, call } = context;
-  if (valueFiles === undefined)
-    throw valueFileError('--from-file only works in the CLI', 'Run the command without it.');
+  const valueFiles = requireValueFiles(context);
   const state = await planSet(context, options);
-  const [key, second] = state.properties.map(({ name }) => name);
-  if (key === undefined || second !== undefined)
-    throw valueFileError('--from-file sets one key', 'Run the command once for each key.');
-  const entered = new Map([[key, await valueFiles.read(file, call)]]);
+  const keys = state.properties.map(({ name }) => name);
+  // The files follow the order of the typed keys, which the plan needn't keep.
+  const named = options.keys.length > 1 ? options.keys : keys;
+  const entered = await readKeyFiles({ ...context, valueFiles }, { keys: named, files });
   const vendorKeys = await findVendorKeys(context, state);
   const reply = await writeEntered(context, valueFiles, entered, (values) =>
-    planSetWrite(context, { ...options, keys: [key], values }),
+    planSetWrite(context, { ...options, keys, values }),
   );
   return { ...reply, vendorKeys };
 }

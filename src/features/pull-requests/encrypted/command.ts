@@ -2,7 +2,8 @@
 
 import { z } from 'zod';
 import type { FileReplacement } from '../../../../commands/secret/replace-file.ts';
-import { fileNotes, valueFileError } from '../../../changes/entry/terminal.ts';
+import { readKeyFiles, requireValueFiles } from '../../../changes/entry/key-files.ts';
+import { describeFileNotes } from '../../../changes/entry/terminal.ts';
 import type { CommandReply } from '../../../core/cards/card.ts';
 import { commandExample } from '../../../core/cards/message.ts';
 import { errorBeforeChange } from '../../../core/errors.ts';
@@ -129,29 +130,16 @@ async function fromFile(
   context: CommandContext,
   edit: CheckedEdit,
   rule: EncryptionRule,
-  path: string,
+  files: readonly string[],
 ): Promise<CommandReply> {
-  const { valueFiles, call } = context;
-  const [key, second] = edit.keys;
-  if (valueFiles === undefined)
-    throw valueFileError('--from-file only works in the CLI', 'Run the command without it.');
-  if (key === undefined || second !== undefined)
-    throw valueFileError('--from-file sets one key', 'Run the command without it.');
-  const { value, notes } = await valueFiles.read(path, call);
+  const { keys } = edit;
+  const read = await readKeyFiles({ ...context, valueFiles: requireValueFiles(context) }, { keys, files });
   const state = await planReplacement(context, edit, {
     rule,
-    sources: entered([key]),
-    provided: new Map([[key, value]]),
+    sources: entered(keys),
+    provided: new Map([...read].map(([key, { value }]) => [key, value])),
   });
-  return {
-    operationCard: await startProposal(
-      context,
-      withCardNotes(
-        state,
-        notes.map((each) => fileNotes[each]),
-      ),
-    ),
-  };
+  return { operationCard: await startProposal(context, withCardNotes(state, describeFileNotes(read))) };
 }
 
 /** What is stored while a person enters the values. */

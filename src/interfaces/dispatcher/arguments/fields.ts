@@ -23,6 +23,8 @@ export interface FormField {
   /** Tells a form that the schema requires this field unless the flag with this key is set. */
   readonly requiredUnless?: string | undefined;
   readonly isList: boolean;
+  /** Takes one value, which becomes a list if the flag is repeated. */
+  readonly isRepeatable?: boolean | undefined;
   readonly isPositional: boolean;
   /** Takes every word up to the next flag. */
   readonly isFreeText: boolean;
@@ -67,6 +69,7 @@ function deriveFields(command: Command): readonly FormField[] {
     requiredIfApplicable: meta.requiredIfApplicable ?? false,
     requiredUnless: meta.requiredUnless,
     isList,
+    isRepeatable: meta.isRepeatable,
     isPositional: command.positional.includes(key),
     isFreeText: meta.isFreeText ?? false,
     isTime: meta.isTime ?? false,

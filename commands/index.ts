@@ -5,7 +5,7 @@ import { accept } from './secret/accept.ts';
 import { activity } from './secret/activity/activity.ts';
 import { adopt } from './secret/adopt.ts';
 import { classify } from './secret/classify/classify.ts';
-import { dismiss } from './secret/dismiss.ts';
+import { dismiss } from './secret/dismiss/dismiss.ts';
 import { freeze } from './secret/freeze/freeze.ts';
 import { get } from './secret/get.ts';
 import { history } from './secret/history.ts';

@@ -183,7 +183,7 @@ const greenWithoutVerdict = [
   'src/app/try/cards.ts',
   'src/app/try/tokens.ts',
   // A person's confirmation was recorded.
-  'commands/secret/dismiss.ts',
+  'commands/secret/dismiss',
   'commands/secret/policy/own-value.ts',
   'commands/secret/policy/mounts.ts',
   'commands/secret/leaked/close.ts',

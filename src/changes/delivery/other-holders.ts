@@ -1,8 +1,12 @@
 /** Finds the objects that hold a value and that the bot can neither update nor verify, such as copies of a Secret. */
 
+import { attempt } from '../../core/async/interruption.ts';
+import type { VaultPath } from '../../core/names/names.ts';
 import { clusterKind, type UnverifiableHolder, type ValueLocations } from '../../core/ports/other-holders.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
+import { hasLeakInUseFrom } from '../../keys/state/leaks-in-use.ts';
 import { readOrphans, wasSyncedFrom } from '../orphans/read.ts';
+import type { OrphanedSecret } from '../orphans/record.ts';
 import type { Holder } from '../verdict/inventory.ts';
 import type { PlanContext } from './plan/context.ts';
 import { type OtherHolder, unverifiableHolder } from './state.ts';
@@ -54,11 +58,27 @@ async function findOrphanedHolders(
   const { paths = [], roles = [] } = locations;
   if (paths.length + roles.length === 0) return [];
   const { orphans, problem } = await readOrphans(context, context.call);
-  const holders = orphans
-    .filter(({ secret }) => wasSyncedFrom(secret, context.vault.identity, locations))
+  const synced = orphans.filter(({ secret }) => wasSyncedFrom(secret, context.vault.identity, locations));
+  const settled = await Promise.all(synced.map(({ secret }) => isSettled(context, secret, paths)));
+  const holders = synced
+    .filter((_, at) => !settled[at])
     .map(({ workload: { kind, namespace, name }, reason }) => ({ kind, namespace, name, reason }));
   if (problem === undefined) return holders;
   return [...holders, { kind: '', name: 'other apps', reason: { code: 'orphans-unchecked', problem } }];
+}
+
+/** A dismissal isn't about leaks, so it doesn't count while one that was reported before it is open. */
+async function isSettled(
+  { vault, call }: Pick<PlanContext, 'vault' | 'call'>,
+  { dismissal, paths }: OrphanedSecret,
+  changed: readonly VaultPath[],
+): Promise<boolean> {
+  if (dismissal === undefined) return false;
+  return attempt(call, async () => {
+    const shared = paths.filter((path) => changed.includes(path));
+    const all = await Promise.all(shared.map((path) => vault.metadata(path, call)));
+    return !all.some((metadata) => hasLeakInUseFrom(metadata, dismissal.at));
+  }).recover(() => false);
 }
 
 /** Whether the holder is a pod that the bot can't restart, but whose file the kubelet updates. */

@@ -5,8 +5,17 @@
 
 import { hash } from 'node:crypto';
 import { z } from 'zod';
-import { formatObjectName, QualifiedNamespace, ResourceName, VaultPath } from '../../core/names/names.ts';
+import {
+  formatObjectName,
+  QualifiedNamespace,
+  ResourceName,
+  RoleName,
+  StoredActor,
+  VaultMount,
+  VaultPath,
+} from '../../core/names/names.ts';
 import type { RecordKind } from '../../engine/records/records.ts';
+import { isFromTerminal } from '../../engine/records/signature.ts';
 
 const OrphanedSecret = z.strictObject({
   /** The identity of the mount. */
@@ -16,11 +25,15 @@ const OrphanedSecret = z.strictObject({
   /** The ExternalSecret that made it. */
   reader: ResourceName,
   paths: z.array(VaultPath),
-  roles: z.array(z.strictObject({ mount: z.string(), name: z.string() })),
+  roles: z.array(z.strictObject({ mount: VaultMount, name: RoleName })),
   /** Whether the creation policy leaves the Secret in place. Otherwise Kubernetes deletes it with its owner. */
   isKept: z.boolean(),
   /** When the bot first missed the ExternalSecret, in milliseconds. */
   since: z.number(),
+  /** A person's statement that the kept Secret has no value from Vault any more. `at` is in milliseconds. */
+  dismissal: z.strictObject({ at: z.number(), by: z.string(), reason: z.string() }).optional(),
+  /** Who last made or withdrew that statement. */
+  changedBy: StoredActor.optional(),
 });
 
 export type OrphanedSecret = z.infer<typeof OrphanedSecret>;
@@ -28,6 +41,12 @@ export type OrphanedSecret = z.infer<typeof OrphanedSecret>;
 export const orphanedSecrets: RecordKind<OrphanedSecret> = {
   name: 'optional-orphaned-secret',
   schema: OrphanedSecret,
-  id: (secret) => hash('sha256', `${secret.vault} ${formatObjectName(secret)}`).slice(0, 32),
+  id: idOfOrphan,
   replacesUnsigned: true,
+  terminalMaySign: ({ changedBy: actor }, signer) =>
+    signer === 'terminal' && actor !== undefined && isFromTerminal({ actor }, signer),
 };
+
+export function idOfOrphan(secret: OrphanedSecret): string {
+  return hash('sha256', `${secret.vault} ${formatObjectName(secret)}`).slice(0, 32);
+}

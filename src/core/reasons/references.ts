@@ -1,6 +1,7 @@
 /** Why a workload doesn't get a value that it asks for. `target` is the ExternalSecret. */
 
 import { z } from 'zod';
+import { commandExample } from '../cards/message.ts';
 import { listSomeKeys, plural } from '../text.ts';
 import { withParameters } from './table.ts';
 
@@ -72,7 +73,7 @@ export const referenceReasons = {
     { secret: text, target: text, isKept: z.literal(true).optional() },
     ({ secret, target, isKept }) => ({
       it: isKept
-        ? `uses Secret ${secret}, which ExternalSecret ${target} no longer syncs, so the Secret keeps its old values. Restore the ExternalSecret in Git, or give the workload another Secret`
+        ? `uses Secret ${secret}, which ExternalSecret ${target} no longer syncs, so the Secret keeps its old values. Restore the ExternalSecret in Git, or give the workload another Secret. If the Secret has values of its own now, run ${commandExample('secret dismiss', { target, reason: 'moved' })}`
         : `uses Secret ${secret}, which ExternalSecret ${target} no longer syncs. The Secret has probably been deleted, so running pods keep their old values, and a new pod may not start. Restore the ExternalSecret in Git. If something else makes the Secret now, restart the workload yourself`,
     }),
   ),

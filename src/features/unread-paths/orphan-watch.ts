@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { usersOfOrphan } from '../../changes/orphans/read.ts';
-import { type OrphanedSecret, orphanedSecrets } from '../../changes/orphans/record.ts';
+import { idOfOrphan, type OrphanedSecret, orphanedSecrets } from '../../changes/orphans/record.ts';
 import type { Call } from '../../core/async/call.ts';
 import { fallBackTo } from '../../core/async/interruption.ts';
 import { locate, noFocus } from '../../core/names/locate.ts';
@@ -138,14 +138,14 @@ export class OrphanWatch {
   }
 
   async #forgetRepaired(stored: Map<string, StoredRecord<OrphanedSecret>>, call: Call): Promise<void> {
-    const { ports, records, clock } = this.#options;
+    const { ports, clock } = this.#options;
     const checksPods = clock.now() >= this.#podsDueAt;
     if (checksPods) this.#podsDueAt = clock.now() + podCheckMs;
     for (const [key, each] of stored) {
       if (!this.#sees(each.record)) continue;
       const users = usersOfOrphan(ports, each.record);
       if (users.length > 0 && !(checksPods && (await this.#isReplaced(each.record, users, call)))) continue;
-      await records.of(orphanedSecrets).forget(each, call);
+      await this.#forget(each.record, call);
       stored.delete(key);
       // An ExternalSecret that is restored, and deleted again before it has synced, orphans the Secret again.
       if (!this.#sources.has(key) && ports.secretSync.externalSecret(readerOf(each.record))) {
@@ -153,6 +153,13 @@ export class OrphanWatch {
         this.#tracked = undefined;
       }
     }
+  }
+
+  /** Reads the record again, because a dismissal may have changed it, and mustn't outlast it. */
+  async #forget(secret: OrphanedSecret, call: Call): Promise<void> {
+    const records = this.#options.records.of(orphanedSecrets);
+    const newest = await records.get(call, idOfOrphan(secret));
+    if (newest?.record !== undefined) await records.forget(newest, call);
   }
 
   #sees(secret: ObjectName): boolean {

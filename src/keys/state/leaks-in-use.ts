@@ -7,7 +7,7 @@ import { findDismissal } from '../metadata/dismissals.ts';
 import { findKeyPair, readRecipe } from '../metadata/recipes.ts';
 import { reportedKeys } from '../metadata/values/leak-reports.ts';
 import { versionsThatWrote } from '../metadata/values/records.ts';
-import { isOutOfUse, isReplacedValue } from './facts.ts';
+import { isOutOfUse, isReplacedValue, type KeyFacts, type KnownValue } from './facts.ts';
 import { type KeyWork, stepToReplace } from './open-work.ts';
 import { keyStatesOf, readKeyFacts } from './read.ts';
 import type { PathSetup } from './read-evidence.ts';
@@ -41,13 +41,24 @@ export interface LeakInUse {
 export function findLeaksInUse(setup: PathSetup, metadata: Dated): readonly LeakInUse[] {
   return reportedKeys(metadata).flatMap((key) => {
     const facts = readKeyFacts(setup, metadata, key);
-    const values = facts.values.filter(
-      (each) => each.leaked !== undefined && !each.isDismissed && !isOutOfUse(facts, each),
-    );
+    const values = leakedValuesInUse(facts);
     if (values.length === 0) return [];
     const replacedIn = Math.max(...values.map((each) => each.replacedIn ?? Number.NaN));
     return { key, replacedIn: Number.isNaN(replacedIn) ? undefined : replacedIn };
   });
+}
+
+/** Whether one of those leaks was reported by this time, in milliseconds. */
+export function hasLeakInUseFrom(metadata: Dated, time: number): boolean {
+  return reportedKeys(metadata)
+    .flatMap((key) => leakedValuesInUse(readKeyFacts({}, metadata, key)))
+    .some(({ leaked = '' }) => Date.parse(leaked) <= time);
+}
+
+function leakedValuesInUse(facts: KeyFacts): readonly KnownValue[] {
+  return facts.values.filter(
+    (each) => each.leaked !== undefined && !each.isDismissed && !isOutOfUse(facts, each),
+  );
 }
 
 export interface LeakInPods extends LeakInUse {

@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { keylessRecordStore } from '../../../../src/app/signing-keys.ts';
 import { planContextOf } from '../../../../src/changes/delivery/plan/context.ts';
 import { readOrphans } from '../../../../src/changes/orphans/read.ts';
@@ -7,7 +7,15 @@ import { OrphanWatch } from '../../../../src/features/unread-paths/orphan-watch.
 import { planScheduledItem } from '../../../../src/workflows/rotation/batch/unattended.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';
 import { fault } from '../../../support/fake-vault.ts';
-import { canary, clock, mediaPerson, nightContext, openHarness } from '../../../support/harness.ts';
+import {
+  admin,
+  canary,
+  clock,
+  grant,
+  mediaPerson,
+  nightContext,
+  openHarness,
+} from '../../../support/harness.ts';
 import { container, pod } from '../../../support/pods.ts';
 import { recordsIn } from '../../../support/records.ts';
 import { call } from '../first-values/new-app.ts';
@@ -16,8 +24,8 @@ import { flat } from './deleted-app.ts';
 const lights = (more = {}) => externalSecret('home/lights', ['shared/bus'], more);
 
 /** Two apps share a token, and home/lights also has a second Secret. */
-async function openSharedToken({ secret = {}, app = {} } = {}) {
-  const harness = openHarness();
+async function openSharedToken({ secret = {}, app = {}, grants = [] } = {}) {
+  const harness = openHarness({ grants });
   onTestFinished(() => harness.operations.close());
   const { vault, cluster, leases, view: ports } = harness;
   for (const path of ['shared/bus', 'home/lights-web'])
@@ -135,6 +143,64 @@ test('an app whose Secret outlives the ExternalSecret is restarted', async () =>
   const { ask, cluster } = await openPruned({ secret: { isOrphan: true } });
   await ask('secret rotate home/lights-web TOKEN');
   expect(cluster.restarted).toHaveLength(1);
+});
+
+describe('a Secret that was kept on purpose', () => {
+  const openKept = () => openPruned({ secret: { isOrphan: true } });
+  const dismiss = 'secret dismiss home/lights --reason moved';
+  const rotate = 'secret rotate hub/bus TOKEN';
+
+  test('stops counting once it is dismissed, until it is reopened', async () => {
+    const { ask, read, records } = await openKept();
+    expect(await read(rotate)).toContain(dismiss);
+    await ask(dismiss);
+    expect((await ask(rotate)).state).toBe('success');
+    const [{ record }] = await records.of(orphanedSecrets).list(call);
+    expect(record.dismissal).toMatchObject({ by: admin.id, reason: 'moved' });
+    await ask('secret dismiss home/lights --reopen');
+    expect(await read(rotate)).toContain(named);
+  });
+
+  test('still counts for an earlier leak', async () => {
+    const { ask, read } = await openKept();
+    await ask('secret leaked hub/bus TOKEN --confirm');
+    await ask(dismiss);
+    await ask('secret sync hub/bus');
+    expect(await read('secret todo')).toMatch(/leak/i);
+  });
+
+  test('doesn’t count for a later leak', async () => {
+    const { ask, records } = await openKept();
+    await ask(dismiss);
+    const [stored] = await records.of(orphanedSecrets).list(call);
+    const dismissal = { ...stored.record.dismissal, at: clock.now() - 60_000 };
+    await records.of(orphanedSecrets).change(stored, { ...stored.record, dismissal }, call);
+    expect((await ask('secret leaked hub/bus TOKEN --confirm')).state).toBe('success');
+  });
+
+  test('counts again if its ExternalSecret returns and goes', async () => {
+    const { ask, read, cluster, check, prune } = await openKept();
+    await ask(dismiss);
+    cluster.add(lights({ isOrphan: true }));
+    await check();
+    prune();
+    await check();
+    await check();
+    expect(await read(rotate)).toContain(named);
+  });
+
+  test('can’t be dismissed with a grant that doesn’t cover its path', async () => {
+    const grants = [{ ...grant(9, mediaPerson.id, ['read', 'policy'], ['home']), paths: ['home/**'] }];
+    const { ask, read } = await openPruned({ secret: { isOrphan: true }, grants });
+    expect(flat(await ask(dismiss, mediaPerson))).toContain('permission');
+    expect(await read(rotate)).toContain(named);
+  });
+
+  test('is not one that Kubernetes has deleted', async () => {
+    const { ask, read } = await openPruned();
+    await ask(dismiss);
+    expect(await read(rotate)).toContain(named);
+  });
 });
 
 test('an app that is removed with its secret leaves no record', async () => {

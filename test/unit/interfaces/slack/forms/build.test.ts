@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { dismiss } from '../../../../../commands/secret/dismiss.ts';
+import { dismiss } from '../../../../../commands/secret/dismiss/dismiss.ts';
 import { buildForm } from '../../../../../src/interfaces/slack/forms/build.ts';
 
 test.each([

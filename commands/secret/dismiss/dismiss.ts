@@ -1,19 +1,19 @@
 /** `secret dismiss`: takes items off the to-do list, or puts them back. */
 
 import { z } from 'zod';
-import { say, suggest, type Wording } from '../../src/core/cards/message.ts';
-import { type ChatelaineError, errorBeforeChange } from '../../src/core/errors.ts';
-import { utcDate } from '../../src/core/expiry-date.ts';
-import { QualifiedNamespace } from '../../src/core/names/names.ts';
-import type { MetadataChange } from '../../src/core/ports/vault.ts';
-import { count, listInProse } from '../../src/core/text.ts';
-import type { Secret } from '../../src/engine/permissions/visible-secrets.ts';
+import { say, suggest, type Wording } from '../../../src/core/cards/message.ts';
+import { type ChatelaineError, errorBeforeChange } from '../../../src/core/errors.ts';
+import { utcDate } from '../../../src/core/expiry-date.ts';
+import { QualifiedNamespace } from '../../../src/core/names/names.ts';
+import type { MetadataChange } from '../../../src/core/ports/vault.ts';
+import { count, listInProse } from '../../../src/core/text.ts';
+import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
 import {
   keyArguments,
   pathArgument,
   secretTarget,
-} from '../../src/interfaces/dispatcher/arguments/schemas.ts';
-import { type CommandContext, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
+} from '../../../src/interfaces/dispatcher/arguments/schemas.ts';
+import { type CommandContext, defineCommand } from '../../../src/interfaces/dispatcher/command.ts';
 import {
   type Dismissal,
   dismissalsPatch,
@@ -21,16 +21,17 @@ import {
   readDismissals,
   storedDismissalReason,
   workId,
-} from '../../src/keys/metadata/dismissals.ts';
-import { previewHistory, updateHistory } from '../../src/keys/metadata/update.ts';
-import { idOfMerge, unapprovedMerges } from '../../src/workflows/proposals/unapproved-merges.ts';
-import { workLines } from '../../src/workflows/todo/cards.ts';
-import type { WorkItem } from '../../src/workflows/todo/items.ts';
-import { workKinds } from '../../src/workflows/todo/kinds.ts';
-import { readWorkOn, workSourceOf } from '../../src/workflows/todo/open-work.ts';
-import { readItems } from '../../src/workflows/todo/read.ts';
-import { itemOfMerge } from '../../src/workflows/todo/unapproved-merges.ts';
-import { workFacts } from '../../src/workflows/todo/wording.ts';
+} from '../../../src/keys/metadata/dismissals.ts';
+import { previewHistory, updateHistory } from '../../../src/keys/metadata/update.ts';
+import { idOfMerge, unapprovedMerges } from '../../../src/workflows/proposals/unapproved-merges.ts';
+import { workLines } from '../../../src/workflows/todo/cards.ts';
+import type { WorkItem } from '../../../src/workflows/todo/items.ts';
+import { workKinds } from '../../../src/workflows/todo/kinds.ts';
+import { readWorkOn, workSourceOf } from '../../../src/workflows/todo/open-work.ts';
+import { readItems } from '../../../src/workflows/todo/read.ts';
+import { itemOfMerge } from '../../../src/workflows/todo/unapproved-merges.ts';
+import { workFacts } from '../../../src/workflows/todo/wording.ts';
+import { changeKeptSecret } from './kept-secret.ts';
 
 const args = z
   .object({
@@ -57,7 +58,7 @@ const args = z
     message: 'is missing',
   });
 
-declare module '../../src/core/cards/bot-command.ts' {
+declare module '../../../src/core/cards/bot-command.ts' {
   interface CommandArguments {
     'secret dismiss': z.input<typeof args>;
   }
@@ -69,6 +70,7 @@ export const dismiss = defineCommand({
   summary: 'Take an item off the to-do list',
   details: [
     'Records who dismissed the item, and why. The item returns if its cause occurs again, and a value that was about to expire returns when it has expired.',
+    'If you deleted an ExternalSecret and gave its Secret values of its own, name that Secret. It then no longer counts as a copy of the values in Vault.',
   ],
   guide: 'review.md#the-to-do-list',
   examples: [
@@ -86,6 +88,9 @@ export const dismiss = defineCommand({
     const dismissal = reopen
       ? undefined
       : { on: utcDate(clock.now()), by: actor.id, reason: storedDismissalReason(reason) };
+    const isWhole = properties.length === 0 && (kind ?? path) === undefined;
+    const kept = isWhole ? await changeKeptSecret(context, target, dismissal) : undefined;
+    if (kept !== undefined) return { card: kept.card, facts: () => ({ secret: kept.name, todo: [] }) };
     const { name, items } =
       kind === 'unapproved-merge'
         ? await changeMerge(context, target, dismissal)

@@ -129,6 +129,7 @@ export const groups: Readonly<Record<string, Group>> = {
     changes: [
       'src/{core/formats/sops,features/{bootstrap-secrets,pull-requests/encrypted},workflows/bootstrap}/**',
       'docs/runbooks/age-key.md',
+      'src/features/pull-requests/edit-cards.ts',
     ],
     tests: ['real/{age-key-runbook,changed-secret,sops*}'],
   },

@@ -167,7 +167,12 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'sops rotate -i ${}': { fill: [['secret.sops.yaml']] },
   'git log --follow -- ${}': { fill: [['README.md']] },
   'git grep -lF ${}': { fill: [['creation_rules']] },
-  'sops decrypt ${} | kubectl apply --server-side -f -': { fill: [['secret.sops.yaml']] },
+  'git fetch origin ${} && git diff --exit-code --stat ${} FETCH_HEAD:${}': {
+    runBy: 'test/real/sops-by-hand.test.ts',
+  },
+  '${} && git cat-file blob ${} | sops decrypt --filename-override ${} | kubectl apply --server-side -f -': {
+    runBy: 'test/real/sops-by-hand.test.ts',
+  },
   // talhelper isn't among the real programs: it prints YAML.
   'talhelper gensecret | sops encrypt --filename-override ${} /dev/stdin > ${}': {
     fill: [['talos.sops.yaml', 'talos.sops.yaml']],

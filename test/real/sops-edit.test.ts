@@ -139,6 +139,9 @@ describe('a file is left to a person', () => {
     ['bash', 'data', 'a line and Enter, twice', `${line}\r\r`, line],
     ['bash', 'stringData', 'several lines', lines.replaceAll('\n', '\r'), lines],
     ['bash', 'stringData', 'more than a terminal’s line', long, long],
+    ['bash', 'stringData', 'lines with CRLF', lines.replaceAll('\n', '\r\n'), lines],
+    ['zsh', 'stringData', 'lines with CRLF', lines.replaceAll('\n', '\r\n'), lines],
+    ['bash', 'stringData', 'a line and a second Ctrl-D', `${line}\u0004`, line],
     ['bash', 'stringData', 'nothing', '\r', 'T0xE'],
     ['bash', 'stringData', 'a typo and Backspace', `${line}x\u007F`, 'T0xE'],
     ['zsh', 'data', 'several lines', lines.replaceAll('\n', '\r'), lines],
@@ -152,7 +155,7 @@ describe('a file is left to a person', () => {
     const commands = card.lines.map(plainText).filter((each) => /^(?:sops|\(printf) /.test(each));
     // The prompt appears just before the echo is turned off, which only a program could notice.
     const whenHidden = `(until stty -a </dev/tty | grep -q -- '-icanon.* -echo '; do :; done; echo hidden) &`;
-    await writeFile(join(folder, 'steps'), [whenHidden, ...commands].join('\n'));
+    await writeFile(join(folder, 'steps'), [whenHidden, ...commands, 'stty -a'].join('\n'));
     const PATH = `${dirname(await programPath('sops'))}:${process.env['PATH']}`;
     const running = promisify(execFile)('script', ['-qc', `${shell} steps`, '/dev/null'], {
       cwd: folder,
@@ -161,7 +164,9 @@ describe('a file is left to a person', () => {
     running.child.stdout.on('data', (shown) => {
       if (shown.includes('hidden')) running.child.stdin.write(`${typed}\u0004`);
     });
-    expect((await running).stdout).not.toMatch(/0123|xxx|touch/);
+    const { stdout } = await running;
+    expect(stdout).not.toMatch(/0123|xxx|touch/);
+    expect(stdout).toMatch(/ icrnl [^]* icanon .* echo /);
     const edited = await readFile(join(folder, 'f.sops.yaml'), 'utf8');
     const read = (name: string) =>
       runSops(folder, key, ['decrypt', '--extract', `["${section}"]["${name}"]`, 'f.sops.yaml']);

@@ -47,6 +47,11 @@ export const RepoPath = validatedString(filePathProblem).brand<'RepoPath'>();
 
 export type RepoPath = z.infer<typeof RepoPath>;
 
+/** A repository path as an argument of a printed command. A shell would expand `~` or `=`, and a program read `-` as a flag. */
+export function shellPath(path: string): string {
+  return /^[\w.]/.test(path) ? path : `./${path}`;
+}
+
 /** A branch, without `refs/heads/`: `main`, `chatelaine/new-7f3a9c`. */
 export const BranchName = validatedString(branchProblem).brand<'BranchName'>();
 

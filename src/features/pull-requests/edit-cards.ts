@@ -1,6 +1,7 @@
 /** The cards of a proposal in which a person edits an encrypted file. */
 
 import type { Card, Text } from '../../core/cards/card.ts';
+import { shellPath } from '../../core/names/git.ts';
 import { notesAfterMerge } from '../../repository/notes.ts';
 import type { ManualEdit, ProposalProgress, ProposalRecord } from '../../workflows/proposals/proposal.ts';
 import { describeProposed, describeUndone, proposalCard } from './cards.ts';
@@ -54,11 +55,12 @@ function editLines(record: EditDetails): readonly Text[] {
  * shell metacharacters.
  */
 function editCommands({ branch, edit, object, progress }: EditDetails): readonly string[] {
+  const path = shellPath(object.path);
   return [
     `git fetch origin && git switch -c ${branch} origin/${edit?.base ?? 'main'}`,
-    ...(edit?.renewsDataKey ? [`sops rotate -i ${object.path}`] : []),
-    ...(edit?.values?.map((each) => setCommand(object.path, each)) ?? [`sops edit ${object.path}`]),
-    `git commit -m '${describeProposed(progress).replace(/[“”]/g, '')}' ${object.path} && git push -u origin ${branch}`,
+    ...(edit?.renewsDataKey ? [`sops rotate -i ${path}`] : []),
+    ...(edit?.values?.map((each) => setCommand(path, each)) ?? [`sops edit ${path}`]),
+    `git commit -m '${describeProposed(progress).replace(/[“”]/g, '')}' ${path} && git push -u origin ${branch}`,
   ];
 }
 
@@ -69,18 +71,29 @@ type SetValue = NonNullable<ManualEdit['values']>[number];
  * A single line loses the line breaks around it, and anything else is stored exactly.
  */
 const pastedValue = [
+  String.raw`sub("\u0004[\\s\\S]*"; "") | gsub("\r\n?"; "\n")`,
   String.raw`if test("[^\\P{Cc}\n\t]") then error("You typed a control character. Start again.") else . end`,
   String.raw`capture("\\A\n*(?<v>.*)\n*\\z").v // .`,
   'select(. != "")',
 ].join(' | ');
 
 /**
- * `sops set` takes JSON, in which a bare token is invalid and digits would be a number. The prompt reads until Ctrl-D.
+ * Reads into `V` until Ctrl-D and a second of silence, so that a second Ctrl-D can't reach the shell and close it.
+ * Bash's `read` can't do this: it turns each CR into a line break, and so doubles those of a paste with CRLF.
+ */
+const readHidden = [
+  `T=$(stty -g) && trap 'stty "$T"' EXIT && stty -icrnl -icanon -echo min 0 time 10`,
+  'V=',
+  "while V+=$(cat; echo .); V=${V%.}; [[ -n $T && $V != *$'\\4'* ]]; do :; done",
+].join('; ');
+
+/**
+ * `sops set` takes JSON, in which a bare token is invalid and digits would be a number.
  * Threat: a private key is pasted at a prompt for one line, and the shell runs the other lines, and keeps them in its
  * history. The subshell drops the variable, even after Ctrl-C.
  */
 function setCommand(path: string, { key, section }: SetValue): string {
-  const read = String.raw`printf 'Paste ${key}, then press Ctrl-D: '; IFS= read -rs -d $'\4' V; echo`;
+  const read = `printf 'Paste ${key}, then press Ctrl-D: '; ${readHidden}; echo`;
   const encode = `jq -Rs '${pastedValue}${section === 'data' ? ' | @base64' : ''}'`;
   const set = `sops set --value-stdin ${path} '["${section}"]["${key}"]'`;
   return `(${read}; printf %s "$V" | ${encode} | ${set})`;

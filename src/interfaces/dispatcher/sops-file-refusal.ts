@@ -4,6 +4,7 @@ import { type Message, say, storedCommand, suggest } from '../../core/cards/mess
 import { shell } from '../../core/cards/shell-command.ts';
 import { errorBeforeChange, isKnownError } from '../../core/errors.ts';
 import { ageKeyRunbook } from '../../core/formats/sops/summary.ts';
+import { shellPath } from '../../core/names/git.ts';
 import { type CatalogSource, prefetchCatalog } from '../../workflows/bootstrap/catalog.ts';
 import { visibleSecretsNamed } from '../../workflows/bootstrap/find.ts';
 import { type BootstrapSecret, isFromGit } from '../../workflows/bootstrap/secret.ts';
@@ -36,7 +37,7 @@ function stepFor({ name: command }: Command, { name, path, isAgeKey }: Bootstrap
   if (command === 'secret history')
     return path === undefined
       ? 'Its history is that of its file.'
-      : `To see who changed it, run ${storedCommand(shell`git log --follow -- ${path}`)} in a clone.`;
+      : `To see who changed it, run ${storedCommand(shell`git log --follow -- ${shellPath(path)}`)} in a clone.`;
   if (command === 'secret get') return 'Only someone with its age key can decrypt it.';
   if (isAgeKey) return `To replace it, follow ${ageKeyRunbook}.`;
   if (command === 'secret undo')

@@ -289,12 +289,7 @@ describe('the remaining steps are left to a person', () => {
       [path]: await encrypted(world, path, secret('tunnel', { token: 'x' }, { namespace: 'media' })),
     });
     expect(await said(world, 'rotate media/tunnel')).toContain('2 bootstrap secrets have that name');
-    await expectSteps(
-      world,
-      path,
-      `sops decrypt ${path} | kubectl apply`,
-      'rollout restart deployment/tunnel',
-    );
+    await expectSteps(world, path, `FETCH_HEAD:${path}`, 'rollout restart deployment/tunnel');
   });
 
   test('for a Secret that Flux doesn’t update', async () => {

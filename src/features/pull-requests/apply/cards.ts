@@ -307,12 +307,13 @@ function waitingForDeployerLines({ progress: { applied, live }, isUnread }: Appl
 }
 
 /** Explains how to apply a file that the deployer doesn't manage. Returns undefined for other files. */
-function manualApplyLines({ object, progress }: ApplyState): readonly Text[] | undefined {
-  const { kind, path } = object;
+function manualApplyLines(state: ApplyState): readonly Text[] | undefined {
+  const { object, progress } = state;
+  const { kind } = object;
   if (progress.change === 'remove' || progress.applied?.state !== 'skipped') return undefined;
   if (kind !== 'Secret' && kind !== 'File') return undefined;
   return [
     'This file isn’t deployed automatically.',
-    ...applyByHandLines(path, kind === 'File' ? 'other' : 'secret'),
+    ...applyByHandLines(state, kind === 'File' ? 'other' : 'secret'),
   ];
 }

@@ -57,6 +57,7 @@ export async function deployCommit(context: ApplyContext): Promise<void> {
 
 function saveApplied(context: ApplyContext, step: StepProgress): Promise<void> {
   return context.save({
+    baseBranch: context.gitHost?.base,
     progress: { ...context.state.progress, applied: { ...step, text: storedText(step.text) } },
   });
 }

@@ -171,7 +171,7 @@ function remainingSteps(state: ReplaceState, { manual, shape, users }: MergedFil
     ...(applied === undefined || applied.state === 'skipped' ? [] : [describeStep(applied)]),
     ...(manual === undefined ? [] : [`${capitalise(manualCauses[manual])}.`]),
     ...otherClusterLines(state),
-    ...(isByHand ? applyByHandLines(state.object.path, shape) : []),
+    ...(isByHand ? applyByHandLines(state, shape) : []),
     ...restartByHandLines(users),
   ];
 }

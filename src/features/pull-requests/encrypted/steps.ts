@@ -1,9 +1,12 @@
 /** The steps that are left to a person after the merge of an encrypted file. */
 
+import { basename } from 'node:path/posix';
 import type { Text } from '../../../core/cards/card.ts';
-import { shell } from '../../../core/cards/shell-command.ts';
+import { type ShellCommand, shell } from '../../../core/cards/shell-command.ts';
+import { shellPath } from '../../../core/names/git.ts';
 import { reconcilerOf } from '../../../core/ports/workloads.ts';
 import type { HandoverCause } from '../../../workflows/proposals/encrypted.ts';
+import type { ApplyState } from '../../../workflows/proposals/proposal.ts';
 import type { MergedFile } from './state.ts';
 
 /** Each is a clause. */
@@ -15,28 +18,45 @@ export const manualCauses: Readonly<Record<HandoverCause, string>> = {
     'Flux substitutes this Secret’s values into manifests, and Chatelaine can’t see which workloads get them',
 };
 
-/** The path needs no quoting, because `RepoPath` allows no shell metacharacters. */
-export function applyByHandLines(path: string, shape: MergedFile['shape']): readonly Text[] {
+type Merge = Pick<ApplyState, 'object' | 'commit' | 'baseBranch'>;
+
+/**
+ * Threat: a stale clone applies the old value again, or an old message undoes a later change. So each command checks
+ * the base branch first. `RepoPath` allows no shell metacharacters, and here no argument starts with the path.
+ */
+export function applyByHandLines(
+  { object: { path }, commit, baseBranch }: Merge,
+  shape: MergedFile['shape'],
+): readonly Text[] {
+  const ref = baseBranch === undefined ? 'HEAD' : `refs/heads/${baseBranch}`;
+  const merged = `${commit}:${path}`;
+  const checkBranch = shell`git fetch origin ${ref} && git diff --exit-code --stat ${merged} FETCH_HEAD:${path}`;
   if (shape === 'other')
-    return path.includes('talos')
-      ? [
-          [
-            'Apply it to the nodes yourself: ',
-            { code: 'talhelper genconfig' },
-            ', then ',
-            { code: 'talhelper gencommand apply' },
-          ],
-        ]
-      : ['It isn’t a Secret, so apply it with the tool that reads it, and restart whatever uses its values.'];
+    return toolLines(path, shell`${checkBranch} && git diff --exit-code --stat ${commit} -- :/${path}`);
   return [
     [
-      'To apply it, someone with the age key must run: ',
-      shell`sops decrypt ${path} | kubectl apply --server-side -f -`,
+      'To apply it, someone with the age key must run this in a clone. It stops if the file has changed since the merge: ',
+      shell`${checkBranch} && git cat-file blob ${merged} | sops decrypt --filename-override ${shellPath(basename(path))} | kubectl apply --server-side -f -`,
     ],
     ...(shape === 'without-namespace'
       ? [['The file names no namespace, so add ', { code: '-n NAMESPACE' }, '.']]
       : []),
   ];
+}
+
+/** These tools read the file from the working tree. */
+function toolLines(path: string, check: ShellCommand): readonly Text[] {
+  return path.includes('talos')
+    ? [
+        [
+          'To apply it to the nodes, update your clone, and run this in the directory of talconfig.yaml. It stops unless you have the merged file: ',
+          shell`${check} && talhelper genconfig && talhelper gencommand apply`,
+        ],
+      ]
+    : [
+        ['Update your clone. This fails unless you have the merged file: ', check],
+        'It isn’t a Secret, so then apply it with the tool that reads it, and restart whatever uses its values.',
+      ];
 }
 
 const maxCommands = 8;

@@ -394,7 +394,9 @@ describe('a Secret that Flux needs before it can apply anything', () => {
     expect(harness.gitHost.did[0]).toBe(`commit ${path}`);
     harness.gitHost.merge(1);
     await harness.follow(() => titleOf(harness).includes('merged, but hasn’t taken effect yet'));
-    expect(shownText(lastOf(harness))).toContain(`sops decrypt ${path} | kubectl apply --server-side -f -`);
+    expect(shownText(lastOf(harness))).toMatch(
+      /git fetch origin refs\/heads\/main && .* sops decrypt .* kubectl apply/,
+    );
   });
 });
 

@@ -9,6 +9,7 @@ import { fillSecretPath, type SecretPathTemplate } from '../../src/core/names/pa
 import type { Random } from '../../src/core/secret-value.ts';
 import type { Role } from '../../src/engine/leader-election.ts';
 import type { Grant } from '../../src/engine/permissions/permissions.ts';
+import { secretFinder } from '../../src/features/pull-requests/encrypted/locate.ts';
 import { ProposalWatch } from '../../src/features/pull-requests/watch/watch.ts';
 import { SopsFiles } from '../../src/workflows/bootstrap/files.ts';
 import { createDataChecks } from '../../src/workflows/lost-data/hold.ts';
@@ -164,7 +165,7 @@ export function openGitHarness(options: GitHarnessOptions = {}): GitHarness {
         inView: () => services,
         manifests: manifests(),
         encrypter: createEncrypter({ random: randomBytes, clock: systemClock }),
-        sopsFiles: new SopsFiles(),
+        sopsFiles: new SopsFiles(secretFinder(() => services)),
         proposals: kept.proposals,
         deletedPaths: deletedPathRecords(records),
         graceDays: options.graceDays ?? 30,

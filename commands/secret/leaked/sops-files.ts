@@ -5,11 +5,13 @@ import type { Card } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
 import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { ageKeyRunbook, isAgeRecipient } from '../../../src/core/formats/sops/summary.ts';
-import { count, listKeys, nameOrCount } from '../../../src/core/text.ts';
+import { count, listKeys, listUpTo, nameOrCount } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { LeakedObject } from '../../../src/keys/leaks/leaked-objects.ts';
-import { readCatalog } from '../../../src/workflows/bootstrap/catalog.ts';
-import { findRemains } from '../../../src/workflows/bootstrap/leaks.ts';
+import { type BootstrapCatalog, readCatalog } from '../../../src/workflows/bootstrap/catalog.ts';
+import { findRemains, pathsOfLeaks, type Remains } from '../../../src/workflows/bootstrap/leaks.ts';
+import { isFromGit, mayAccess } from '../../../src/workflows/bootstrap/secret.ts';
+import { describeUnreadFiles } from '../../../src/workflows/bootstrap/unread.ts';
 import type { BatchPlan } from '../../../src/workflows/rotation/batch/state.ts';
 import { nameLeakedObject } from '../../../src/workflows/todo/leaked-objects.ts';
 
@@ -47,24 +49,63 @@ export function recipientQuestion(
 }
 
 /**
- * Throws bad-argument if a file shows that a leaked value wasn't replaced. Otherwise returns what the person should
+ * Throws bad-argument if a file still has a leaked value, or can't be read. Otherwise returns what the person should
  * know before they confirm.
  */
 export async function checkReplacedFiles(
   context: CommandContext,
   leaks: readonly LeakedObject[],
 ): Promise<readonly string[]> {
-  const comparable = leaks.filter(({ ciphertexts, opens }) => (ciphertexts ?? opens) !== undefined);
-  if (comparable.length === 0) return [];
-  const catalog = await readCatalog(context);
+  const comparable = leaks.filter(
+    ({ kind, file }) => file !== undefined || kind === 'age-key' || kind === 'manifest',
+  );
+  if (comparable.length === 0 || context.gitHost === undefined) return [];
+  const catalog = await readCatalog(context, undefined, pathsOfLeaks(comparable));
   return comparable.flatMap((leak) => {
     const remains = findRemains(catalog, leak);
-    if (remains === undefined) return `Couldn’t read the repository to compare ${nameLeakedObject(leak)}.`;
-    if (remains.isUnreplaced) throw unreplaced(leak, remains.names);
+    if (remains?.isUnreplaced) throw unreplaced(leak, remains.names);
+    assertComparable(context, catalog, leak, remains);
+    if (leak.kind === 'age-key') return unlocatedRemark(context, catalog);
     return remains.names.length === 0
       ? []
       : `These keys in ${leak.target} haven’t changed since the report: ${listKeys(remains.names)}.`;
   });
+}
+
+function assertComparable(
+  context: CommandContext,
+  { gaps, listing }: BootstrapCatalog,
+  leak: LeakedObject,
+  remains: Remains | undefined,
+): asserts remains is Remains {
+  const refuse = (why: string, step: string): Error =>
+    errorBeforeChange({
+      code: 'bad-argument',
+      activity: `closing the leak in ${leak.target}`,
+      problem: `can’t tell whether the leak is over, because ${why}`,
+      next: `${step}, and run the command again.`,
+    });
+  if (remains === undefined) {
+    const gap = gaps.find(({ isLasting }) => !isLasting);
+    throw refuse(`the SOPS files couldn’t be listed: ${gap?.problem}`, 'Fix that');
+  }
+  if (remains.unread.length > 0)
+    throw refuse(describeUnreadFiles(context, remains.unread), 'Repair or remove each such file');
+  if (leak.kind === 'age-key' && listing?.unsupported)
+    throw refuse(
+      `Chatelaine doesn’t accept the path of ${count(listing.unsupported, 'SOPS file')}`,
+      'Rename each file whose path has spaces or special characters',
+    );
+}
+
+/** A generator or a remote base can apply a SOPS file that the catalog doesn't have. */
+function unlocatedRemark(context: CommandContext, { secrets }: BootstrapCatalog): readonly string[] {
+  const names = secrets
+    .filter((each) => each.path === undefined && isFromGit(each) && mayAccess(context, 'read', each))
+    .map(({ name }) => name);
+  return names.length === 0
+    ? []
+    : [`Chatelaine found no SOPS file for ${listUpTo(names, 5)}, so check that the key opens none.`];
 }
 
 function unreplaced(leak: LeakedObject, names: readonly string[]): Error {

@@ -87,7 +87,7 @@ function leakLines(catalog: BootstrapCatalog, secret: BootstrapSecret, leak: Lea
   if (!isOwn(leak, secret))
     return [`An age key that opens this file, or an earlier version, has leaked. Follow ${ageKeyRunbook}.`];
   const remains = leak.ciphertexts && findRemains(catalog, leak);
-  if (remains === undefined) return [describeLeakedObject(leak)];
+  if (remains === undefined || remains.unread.length > 0) return [describeLeakedObject(leak)];
   if (remains.names.length > 0)
     return [describeLeakedObject(leak), `Not replaced since the report: ${listKeys(remains.names)}.`];
   return [

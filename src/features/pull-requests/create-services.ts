@@ -10,6 +10,7 @@ import { deletedPathRecords } from '../../workflows/proposals/deleted-paths.ts';
 import { proposalRecords } from '../../workflows/proposals/proposal.ts';
 import type { ManifestServices, ProposalServices } from '../../workflows/proposals/services.ts';
 import type { ServiceSource } from '../feature.ts';
+import { secretFinder } from './encrypted/locate.ts';
 import { createManifests } from './manifests/plan/plan.ts';
 
 /** The timeout for fetching the schema of one Kubernetes kind. */
@@ -26,7 +27,7 @@ export function createProposalServices(source: ServiceSource): ProposalServices 
   const fleet = layoutOf(configuration);
   const shared = {
     encrypter,
-    sopsFiles: new SopsFiles(),
+    sopsFiles: new SopsFiles(secretFinder(inView)),
     proposals: proposalRecords(records),
     deletedPaths: deletedPathRecords(records),
     people: new Map(Object.entries(people)),

@@ -14,7 +14,7 @@ import { uniqueBy } from '../../core/unique-by.ts';
 import type { Context, Fleet } from '../../engine/operation.ts';
 import { isAgeKeyName } from './age-key.ts';
 import { encryptedSuffix, type FileListing, type RepositoryFile, type SopsFiles } from './files.ts';
-import { findPlacements, type PlacedSecret } from './placements.ts';
+import { findPlacements, type PlacedSecret, type Placements, withLocated } from './placements.ts';
 import type { BootstrapSecret } from './secret.ts';
 
 export interface CatalogSource extends Pick<Context, 'fleet' | 'gitHost' | 'actor' | 'call' | 'clock'> {
@@ -56,19 +56,27 @@ const reuseMs = 60_000;
 
 const recent = new WeakMap<Fleet, { readonly catalog: BootstrapCatalog; readonly at: number }>();
 
-/** Reads both sources now. A source that fails is a gap. */
-export async function readCatalog(source: CatalogSource, waitMs = waitsMs.full): Promise<BootstrapCatalog> {
+/** Reads both sources now. A source that fails is a gap. `knownPaths` are read too, whatever their names. */
+export async function readCatalog(
+  source: CatalogSource,
+  waitMs = waitsMs.full,
+  knownPaths: readonly string[] = [],
+): Promise<BootstrapCatalog> {
   const { fleet, clock } = source;
   const at = clock.monotonic();
   const [files, ...clusters] = await Promise.all([
     readFiles(source, waitMs),
     ...clusterViews(fleet).map((view) => readCluster(source, view, waitMs)),
   ]);
-  const { listing } = files;
-  const placed = clusters.map((each) => ({
-    ...each,
-    placements: each.deployments && findPlacements(each.deployments, listing),
-  }));
+  const [known, placed] = await Promise.all([
+    readKnownFiles(source, files.listing, knownPaths, waitMs),
+    Promise.all(clusters.map((each) => placeFiles(source, each, files.listing, waitMs))),
+  ]);
+  const others = [known, ...placed].flatMap(({ found }) => found);
+  const listing = files.listing && {
+    ...files.listing,
+    files: uniqueBy([...files.listing.files, ...others], ({ path }) => path),
+  };
   const isApplied = ({ path }: RepositoryFile): boolean =>
     placed.some(({ placements }) => placements?.applied.has(path));
   const secrets = placed.flatMap(({ placements, ...cluster }) => {
@@ -79,8 +87,9 @@ export async function readCatalog(source: CatalogSource, waitMs = waitsMs.full):
     const entries = own.map((file) => entryOfFile(file, placements?.applied.get(file.path) ?? []));
     return inCluster(cluster, entries, placements?.withoutFile ?? []);
   });
-  const gaps = [files, ...clusters].flatMap(({ gap }) => gap ?? []);
+  const gaps = [files, known, ...placed].flatMap(({ gap }) => gap ?? []);
   const catalog = { secrets: secrets.toSorted((a, b) => compareNames(a.name, b.name)), listing, gaps };
+  if (knownPaths.length > 0) return catalog;
   if (gaps.every(({ isLasting }) => isLasting)) recent.set(fleet, { catalog, at });
   else recent.delete(fleet);
   return catalog;
@@ -97,7 +106,7 @@ export function prefetchCatalog(source: CatalogSource): () => Promise<BootstrapC
   const usable = known !== undefined && clock.monotonic() - known.at < reuseMs ? known : undefined;
   const check = async ({ catalog }: NonNullable<typeof usable>): Promise<BootstrapCatalog> => {
     const { listing, gap } = await readFiles(source, waitMs, () => recent.delete(fleet));
-    if (listing === catalog.listing) return catalog;
+    if (listing?.commit === catalog.listing?.commit) return catalog;
     recent.delete(fleet);
     return gap && !listing ? { ...catalog, gaps: [gap] } : readCatalog(source, waitMs);
   };
@@ -107,28 +116,83 @@ export function prefetchCatalog(source: CatalogSource): () => Promise<BootstrapC
   return async () => (usable !== undefined && recent.get(fleet) === usable ? usable.catalog : fresh);
 }
 
+/** Waits for a read from the Git host, which in the bot goes on after the wait has ended. */
+function awaitGitHost<Found>(
+  { actor, call }: CatalogSource,
+  waitMs: number,
+  read: (call: Call) => Promise<Found>,
+): Promise<Found> {
+  return within(call, waitMs, 'listing the SOPS files', (limited) => {
+    const own: Call = actor.surface === 'slack' ? { ...call, signal: timeoutSignal(backgroundMs) } : limited;
+    return untilAborted(read(own), limited.signal);
+  });
+}
+
 async function readFiles(
-  { gitHost, gitops, actor, call }: CatalogSource,
+  source: CatalogSource,
   waitMs: number,
   onMoved?: () => void,
 ): Promise<{ readonly listing?: FileListing; readonly gap?: CatalogGap }> {
+  const { gitHost, gitops, call } = source;
   if (gitHost === undefined || gitops === undefined) return {};
   return attempt(call, async () => {
-    const listing = await within(call, waitMs, 'listing the SOPS files', (limited) => {
-      const own: Call =
-        actor.surface === 'slack' ? { ...call, signal: timeoutSignal(backgroundMs) } : limited;
-      return untilAborted(gitops.sopsFiles.read(gitHost, own, onMoved), limited.signal);
-    });
+    const listing = await awaitGitHost(source, waitMs, (own) => gitops.sopsFiles.read(gitHost, own, onMoved));
     if (listing.unsupported === 0) return { listing };
     const problem = `Chatelaine doesn’t accept the path of ${count(listing.unsupported, 'file')}`;
     return { listing, gap: { source: 'files', problem, isLasting: true } as const };
   }).recover((error) => ({ gap: gapOf('files', error) }));
 }
 
+/** Files whose names don't mark them as encrypted. */
+interface OtherFiles {
+  readonly found: readonly RepositoryFile[];
+  readonly gap?: CatalogGap | undefined;
+}
+
+async function readKnownFiles(
+  source: CatalogSource,
+  listing: FileListing | undefined,
+  paths: readonly string[],
+  waitMs: number,
+): Promise<OtherFiles> {
+  const { gitHost, gitops, call } = source;
+  if (!gitHost || !gitops || !listing || paths.length === 0) return { found: [] };
+  return attempt(call, async () => ({
+    found: await awaitGitHost(source, waitMs, (own) =>
+      gitops.sopsFiles.readPaths(gitHost, listing, paths, own),
+    ),
+  })).recover((error) => ({ found: [], gap: gapOf('files', error) }));
+}
+
+/** Links a cluster's Secrets to the listed files, and looks for the files of the rest. */
+async function placeFiles(
+  source: CatalogSource,
+  cluster: Cluster,
+  listing: FileListing | undefined,
+  waitMs: number,
+): Promise<Cluster & OtherFiles & { readonly placements: Placements | undefined }> {
+  const { gitHost: host, gitops, fleet, call } = source;
+  const { view, deployments } = cluster;
+  const placements = deployments && findPlacements(deployments, listing);
+  const listed = { ...cluster, placements, found: [] };
+  if (!host || !gitops || !listing || !placements?.withoutFile.length) return listed;
+  const { deployer } = fleet.viewOf(view);
+  return attempt(call, async () => {
+    const files = await awaitGitHost(source, waitMs, (own) =>
+      gitops.sopsFiles.locate({ host, deployer, view }, listing, placements.withoutFile, own),
+    );
+    return {
+      ...cluster,
+      placements: withLocated(placements, files),
+      found: files.flatMap((each) => each ?? []),
+    };
+  }).recover((error) => ({ ...listed, gap: gapOf('files', error) }));
+}
+
 interface Cluster {
   readonly view: ViewName;
   readonly deployments: Deployments | undefined;
-  readonly gap?: CatalogGap;
+  readonly gap?: CatalogGap | undefined;
 }
 
 async function readCluster({ fleet, call }: CatalogSource, view: ViewName, waitMs: number): Promise<Cluster> {

@@ -11,8 +11,10 @@ import {
   type SopsFile,
 } from '../../core/formats/sops/summary.ts';
 import { RepoPath } from '../../core/names/git.ts';
-import type { CommitId } from '../../core/names/names.ts';
-import type { GitBranch } from '../../core/ports/deployer.ts';
+import { formatFullName } from '../../core/names/locate.ts';
+import type { CommitId, PlainObjectName } from '../../core/names/names.ts';
+import type { Deployer, GitBranch } from '../../core/ports/deployer.ts';
+import type { ViewName } from '../../core/ports/fleet.ts';
 import { baseBranch, type GitHost } from '../../core/ports/git-host.ts';
 
 export interface RepositoryFile {
@@ -22,6 +24,9 @@ export interface RepositoryFile {
 
 export interface FileListing {
   readonly branch: GitBranch;
+  readonly commit: CommitId;
+  /** The ID of each file's contents in the whole commit, by path. */
+  readonly blobs: ReadonlyMap<string, string>;
   readonly files: readonly RepositoryFile[];
   /** The number of files whose names the bot can't use in a request. */
   readonly unsupported: number;
@@ -34,10 +39,34 @@ const rulesName = /(?:^|\/)\.sops\.ya?ml$/;
 
 const maxConcurrentReads = 8;
 
+interface SecretSearch {
+  readonly host: GitHost;
+  readonly deployer: Deployer;
+  readonly view: ViewName;
+  readonly commit: CommitId;
+}
+
+/** Returns a function that finds the manifest of a Secret among the files of the unit that applies it. */
+export type SecretFinder = (
+  search: SecretSearch,
+  call: Call,
+) => (secret: PlainObjectName) => Promise<string | undefined>;
+
+interface Located {
+  readonly commit: CommitId;
+  readonly file: Promise<RepositoryFile | undefined>;
+}
+
 /** Keeps summaries, and never a file's contents. Threat: someone has committed a value in plaintext. */
 export class SopsFiles {
   readonly #byBlob = new LRUCache<string, RepositoryFile['summary']>({ max: 5_000 });
+  readonly #bySecret = new LRUCache<string, Located>({ max: 5_000 });
+  readonly #finder: SecretFinder;
   #latest: { readonly commit: CommitId; readonly listing: Promise<FileListing> } | undefined;
+
+  constructor(finder: SecretFinder) {
+    this.#finder = finder;
+  }
 
   /**
    * Takes one request, and returns the same object, until the branch moves. `onMoved` is called before the files are
@@ -56,19 +85,65 @@ export class SopsFiles {
     });
   }
 
+  /** Reads files of a listing's commit whatever their names, and leaves out those that don't exist. */
+  readPaths(
+    host: GitHost,
+    { commit, blobs }: Pick<FileListing, 'commit' | 'blobs'>,
+    paths: readonly string[],
+    call: Call,
+  ): Promise<readonly RepositoryFile[]> {
+    const usable = paths.flatMap((each) => {
+      const [path, blob] = [RepoPath.safeParse(each).data, blobs.get(each)];
+      return path === undefined || blob === undefined ? [] : { path, blob, commit };
+    });
+    return mapConcurrently(usable, maxConcurrentReads, async (each) => ({
+      path: each.path,
+      summary: this.#byBlob.get(each.blob) ?? (await this.#summarise(host, each, call)),
+    }));
+  }
+
+  /** Finds the SOPS file of each Secret, if it has one. Takes no further request until the branch moves. */
+  locate(
+    search: Omit<SecretSearch, 'commit'>,
+    listing: FileListing,
+    secrets: readonly PlainObjectName[],
+    call: Call,
+  ): Promise<readonly (RepositoryFile | undefined)[]> {
+    const { commit } = listing;
+    const find = this.#finder({ ...search, commit }, call);
+    const read = async (path: string | undefined): Promise<RepositoryFile | undefined> =>
+      (await this.readPaths(search.host, listing, [path ?? ''], call)).find(mayBeEncrypted);
+    const findAgain = async (
+      secret: PlainObjectName,
+      earlier?: Located,
+    ): Promise<RepositoryFile | undefined> => {
+      const kept = await read((await earlier?.file.catch(() => undefined))?.path);
+      return kept !== undefined && mayDefine(kept, secret) ? kept : read(await find(secret));
+    };
+    return mapConcurrently(secrets, maxConcurrentReads, (secret) => {
+      const name = formatFullName(search.view, secret);
+      const known = this.#bySecret.get(name);
+      if (known?.commit === commit) return known.file;
+      const file = findAgain(secret, known);
+      this.#bySecret.set(name, { commit, file });
+      file.catch(() => this.#bySecret.delete(name));
+      return file;
+    });
+  }
+
   async #load(host: GitHost, commit: CommitId, call: Call): Promise<FileListing> {
     const [branch, all] = await Promise.all([baseBranch(host, call), host.listFiles(commit, call)]);
     if (all === undefined) throw unlisted(host, 'the repository has too many files to list');
-    const named = all.filter(({ path }) => encryptedSuffix.test(path) && !rulesName.test(path));
-    const usable = named.flatMap(({ path, blob }) => {
-      const parsed = RepoPath.safeParse(path).data;
-      return parsed === undefined ? [] : { path: parsed, blob };
-    });
-    const files = await mapConcurrently(usable, maxConcurrentReads, async ({ path, blob }) => {
-      const summary = this.#byBlob.get(blob) ?? (await this.#summarise(host, { path, blob, commit }, call));
-      return { path, summary };
-    });
-    return { branch, files: files.filter(isMeantForSops), unsupported: named.length - usable.length };
+    const blobs = new Map(all.map(({ path, blob }) => [path, blob]));
+    const named = [...blobs.keys()].filter((path) => encryptedSuffix.test(path) && !rulesName.test(path));
+    const files = await this.readPaths(host, { commit, blobs }, named, call);
+    return {
+      branch,
+      commit,
+      blobs,
+      files: files.filter(isMeantForSops),
+      unsupported: named.length - files.length,
+    };
   }
 
   async #summarise(
@@ -87,10 +162,20 @@ export class SopsFiles {
   }
 }
 
+/** False for a file that was read in full, and has no ciphertext. */
+export function mayBeEncrypted({ summary }: RepositoryFile): boolean {
+  return !('problem' in summary) || summary.problem !== notEncrypted;
+}
+
+function mayDefine({ summary }: RepositoryFile, { name }: PlainObjectName): boolean {
+  return 'problem' in summary || summary.secrets.some((each) => each.name === name);
+}
+
 /** Other tools use `.enc` too, so such a file only counts as damaged if it looks like a manifest of SOPS. */
-function isMeantForSops({ path, summary }: RepositoryFile): boolean {
-  if (!('problem' in summary)) return true;
-  return /\.(?:ya?ml|json|env)$/i.test(path) && (path.includes('.sops.') || summary.problem !== notEncrypted);
+function isMeantForSops(file: RepositoryFile): boolean {
+  if (!('problem' in file.summary)) return true;
+  const [isText, isNamed] = [/\.(?:ya?ml|json|env|ini)$/i.test(file.path), /\.sops(?:\.|$)/i.test(file.path)];
+  return mayBeEncrypted(file) ? isText || isNamed : isText && isNamed;
 }
 
 function unlisted({ repository }: GitHost, problem: string): Error {

@@ -16,6 +16,7 @@ import type { RequestContext } from '../../engine/operation.ts';
 import { type BootstrapCatalog, type CatalogSource, describeGap, readCatalog } from './catalog.ts';
 import { encryptedSuffix } from './files.ts';
 import { type BootstrapSecret, isFromGit, mayAccess } from './secret.ts';
+import { unreadGap } from './unread.ts';
 
 /** Its path, also without the suffix (`talos/talsecret`), and its Secrets. None has a cluster. */
 export function fullNamesOf({ path, secrets }: BootstrapSecret): readonly string[] {
@@ -66,7 +67,7 @@ export async function findInstead(
   const [secret, another] = named;
   if (secret !== undefined && another === undefined) return { secret, catalog };
   if (secret !== undefined) throw ambiguous(typed, named);
-  const gap = catalog.gaps.find(({ isLasting }) => !isLasting);
+  const gap = catalog.gaps.find(({ isLasting }) => !isLasting) ?? unreadGap(context, catalog);
   throw withGap(error, gap && describeGap(gap));
 }
 

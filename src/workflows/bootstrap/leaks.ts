@@ -5,9 +5,10 @@ import { locateName, noFocus, qualifiedNamespace } from '../../core/names/locate
 import { everyNamespace, formatObjectName } from '../../core/names/names.ts';
 import type { Fleet } from '../../engine/operation.ts';
 import type { LeakedObject, LeakedObjectName } from '../../keys/leaks/leaked-objects.ts';
-import type { BootstrapCatalog } from './catalog.ts';
+import type { BootstrapCatalog, CatalogGap } from './catalog.ts';
 import type { FileListing } from './files.ts';
 import { type BootstrapSecret, usersOf } from './secret.ts';
+import { unreadFiles } from './unread.ts';
 
 /** A record has to fit into a Lease. */
 const maxStored = 500;
@@ -46,11 +47,14 @@ export function leakOfAgeKey(
     kind: 'age-key',
     ...(secret ? placeOf(secret) : { target: recipient ?? '', namespace: everyNamespace }),
     role: recipient,
-    opens: recipient === undefined ? undefined : filesFor(catalog, recipient).slice(0, maxStored),
+    opens:
+      recipient === undefined
+        ? undefined
+        : [...filesFor(catalog, recipient), ...unreadFiles(catalog)].slice(0, maxStored),
   };
 }
 
-export function filesFor({ listing }: BootstrapCatalog, recipient: string): readonly string[] {
+function filesFor({ listing }: BootstrapCatalog, recipient: string): readonly string[] {
   return (listing?.files ?? []).flatMap(({ path, summary }) =>
     'recipients' in summary && summary.recipients.includes(recipient) ? path : [],
   );
@@ -89,19 +93,33 @@ export interface Remains {
   readonly names: readonly string[];
   /** Whether that shows that the leak is still open. A report of a whole file may cover keys that aren't secret. */
   readonly isUnreplaced: boolean;
+  /** The files that may have a leaked value, and that couldn't be read. */
+  readonly unread: readonly string[];
 }
 
-/** Undefined if the files couldn't be read. Nothing here can show that a value was replaced. */
+/** The files that the records name. The catalog may no longer find them by itself. */
+export function pathsOfLeaks(leaks: readonly LeakedObject[]): readonly string[] {
+  return [...new Set(leaks.flatMap(({ file, opens = [] }) => [file ?? [], opens].flat()))];
+}
+
+/** Undefined if the files couldn't be listed. Nothing here can show that a value was replaced. */
 export function findRemains(catalog: BootstrapCatalog, leak: LeakedObject): Remains | undefined {
-  if (catalog.listing === undefined) return undefined;
+  const { listing, gaps } = catalog;
+  // The inventory leads to the files with other names.
+  const isNeeded = ({ source }: CatalogGap): boolean => source === 'files' || leak.kind === 'age-key';
+  if (listing === undefined || gaps.some((gap) => !gap.isLasting && isNeeded(gap))) return undefined;
   if (leak.kind === 'age-key') {
     const names = leak.role === undefined ? [] : filesFor(catalog, leak.role);
-    return { names, isUnreplaced: names.length > 0 };
+    return { names, isUnreplaced: names.length > 0, unread: unreadFiles(catalog) };
   }
-  return findLeakedValues(catalog.listing, leak);
+  const own = listing.files.find(({ path }) => path === leak.file);
+  const remains = findLeakedValues(listing, leak);
+  // A file that is gone may have been moved.
+  if (own === undefined) return { ...remains, unread: unreadFiles(catalog) };
+  return { ...remains, unread: 'problem' in own.summary ? [own.path] : [] };
 }
 
-function findLeakedValues({ files }: FileListing, leak: LeakedObject): Remains {
+function findLeakedValues({ files }: FileListing, leak: LeakedObject): Omit<Remains, 'unread'> {
   const leaked = new Set(leak.ciphertexts);
   // The file may have been moved.
   const [file] = files.flatMap(({ summary }) =>

@@ -7,7 +7,7 @@ import { isInside } from '../../core/directories.ts';
 import type { SopsSecret } from '../../core/formats/sops/summary.ts';
 import { formatObjectName, Namespace, type PlainObjectName, ResourceName } from '../../core/names/names.ts';
 import type { Deployments, DeployUnit, UnitName } from '../../core/ports/deployer.ts';
-import type { FileListing } from './files.ts';
+import type { FileListing, RepositoryFile } from './files.ts';
 
 /** A Secret that comes from a file. */
 export interface PlacedSecret extends PlainObjectName {
@@ -17,7 +17,7 @@ export interface PlacedSecret extends PlainObjectName {
   readonly isGuess?: boolean;
 }
 
-interface Placements {
+export interface Placements {
   /** By the path of the file. It has only the Secrets that a deployer lists. */
   readonly applied: ReadonlyMap<string, readonly PlacedSecret[]>;
   /** The Secrets of units with decryption for which no file was found. */
@@ -44,6 +44,19 @@ export function findPlacements(deployments: Deployments, listing: FileListing | 
     for (const path of paths) applied.set(path, [...(applied.get(path) ?? []), { ...secret, isGuess }]);
   }
   return { applied, withoutFile };
+}
+
+/** `files` has the file that was found for each of `withoutFile`, if any. */
+export function withLocated(
+  { applied, withoutFile }: Placements,
+  files: readonly (RepositoryFile | undefined)[],
+): Placements {
+  const all = new Map(applied);
+  for (const [index, secret] of withoutFile.entries()) {
+    const path = files[index]?.path;
+    if (path !== undefined) all.set(path, [...(all.get(path) ?? []), secret]);
+  }
+  return { applied: all, withoutFile: withoutFile.filter((_, index) => files[index] === undefined) };
 }
 
 function definitionsByName(listing: FileListing | undefined): ReadonlyMap<string, readonly Definition[]> {

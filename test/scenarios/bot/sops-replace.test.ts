@@ -8,6 +8,7 @@ import {
   encrypted,
   fetchNow,
   fileAt,
+  folder,
   merge,
   message,
   recipient,
@@ -240,6 +241,20 @@ describe('a file that a person edits', () => {
       'the file’s recipients aren’t those of a rule',
     );
   });
+});
+
+test('the nearest .sops.yaml decides, for a new file and for an edit', async () => {
+  const world = await startWorld();
+  await addApp(world);
+  const own = `creation_rules:\n  - { path_regex: '^[a-z]+/app/', encrypted_regex: ^(data|stringData)$, age: ${talosRecipient} }\n`;
+  await push(world, { 'kubernetes/apps/media/.sops.yaml': own });
+  expect(await said(world, 'rotate media/tunnel --kind hex')).toContain('recipients aren’t those of a rule');
+  await said(world, 'new media/jellyseerr-mail password --source password=generate --category bootstrap');
+  const { files } = await world.gitHost.tree(world.gitHost.pulls()[0].branch);
+  const [, text] = [...files].find(
+    ([path, each]) => path.startsWith(folder) && each.includes('jellyseerr-mail\n'),
+  );
+  expect(text.match(/age1\w+/g)).toEqual([talosRecipient]);
 });
 
 describe('a file with several Secrets', () => {

@@ -7,6 +7,7 @@ import {
   appFile,
   encrypted,
   fileAt,
+  folder,
   message,
   recipient,
   said,
@@ -163,6 +164,35 @@ describe('a leak', () => {
     expect(await said(world, 'todo media')).toContain(appFile);
     expect((await ask(world, '/secret leaked media/tunnel --replaced --confirm')).state).toBe('success');
     expect(await said(world, 'todo media')).not.toContain(appFile);
+  });
+
+  test('counts a file with any name, if Flux applies its Secret', async () => {
+    const world = await startWorld();
+    await addApp(world, { name: 'secret.yaml' });
+    expect(await said(world, 'status media/tunnel')).toContain(`${folder}/secret.yaml`);
+    await said(world, 'leaked media/tunnel --confirm');
+    expect(await said(world, 'leaked media/tunnel --replaced')).toContain('still has the leaked value');
+    await said(world, 'leaked flux-system/sops-age --confirm');
+    expect(await said(world, 'todo flux-system')).toContain(`${folder}/secret.yaml`);
+  });
+
+  test('stays open while its file or the repository can’t be read', async () => {
+    const world = await startWorld();
+    const whole = await fileAt(world, deployKey);
+    await said(world, 'leaked flux-system/github-deploy-key --confirm');
+    await said(world, `leaked ${talosRecipient} --confirm`);
+    await push(world, { [deployKey]: whole.slice(0, -200), 'talos/talsecret.sops.yaml': null });
+    const closings = ['flux-system/github-deploy-key', talosRecipient].map(
+      (each) => `leaked ${each} --replaced`,
+    );
+    for (const line of [...closings, 'status flux-system/github-deploy-key', 'leaked flux-system'])
+      expect(await said(world, line), line).toContain(`can’t read ${deployKey}`);
+    expect(await said(world, 'status media/nothing', people.requester)).toContain('1 damaged SOPS file');
+    await push(world, { [deployKey]: null });
+    world.gitHost.faults.down = true;
+    for (const line of closings) expect(await said(world, line)).toContain('couldn’t be listed');
+    world.gitHost.faults.down = false;
+    for (const line of closings) expect(await said(world, line)).toContain('Have you replaced');
   });
 
   test('of a file that no deployer applies is recorded, and only shown with a grant for it', async () => {

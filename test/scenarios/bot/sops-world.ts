@@ -51,21 +51,21 @@ export function secret(name: string, stringData: object, metadata = {}): object 
   return { apiVersion: 'v1', kind: 'Secret', metadata: { name, ...metadata }, stringData };
 }
 
-const folder = 'kubernetes/apps/media/jellyseerr/app';
+export const folder = 'kubernetes/apps/media/jellyseerr/app';
 
 export const appFile = `${folder}/secret.sops.yaml`;
 
 /** Gives media/jellyseerr the Secret `tunnel`, and a Deployment of that name which uses it. */
 export async function addApp(
   world: BotWorld,
-  { values = { token: 'old' }, annotations = {}, metadata = {} } = {},
+  { values = { token: 'old' }, annotations = {}, metadata = {}, name = 'secret.sops.yaml' } = {},
 ) {
   const labels = { app: 'tunnel' };
   const container = { name: 'app', image: 'tunnel:1', envFrom: [{ secretRef: { name: 'tunnel' } }] };
   const template = { metadata: { labels }, spec: { containers: [container] } };
   await world.gitHost.as('ada').push('main', {
-    [appFile]: await encrypted(world, appFile, secret('tunnel', values, metadata)),
-    [`${folder}/kustomization.yaml`]: `${await fileAt(world, `${folder}/kustomization.yaml`)}  - ./secret.sops.yaml\n`,
+    [`${folder}/${name}`]: await encrypted(world, appFile, secret('tunnel', values, metadata)),
+    [`${folder}/kustomization.yaml`]: `${await fileAt(world, `${folder}/kustomization.yaml`)}  - ./${name}\n`,
   });
   fetchNow(world);
   await waitFor(() => world.kubernetes.object('Secret', 'media', 'tunnel'), 'the Secret');

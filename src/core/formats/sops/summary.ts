@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { Namespace, ResourceName } from '../../names/names.ts';
 import { describeYamlError, parseYaml } from '../yaml.ts';
+import { type FlatPair, readPairs } from './flat.ts';
 import { leavesOf, type SecretSection, type SopsLeaf, sectionOf } from './leaves.ts';
 
 export interface SopsFile {
@@ -48,19 +49,33 @@ export interface DamagedFile {
 
 export const notEncrypted = 'the file is not encrypted with SOPS';
 
+const incompleteMetadata = 'its SOPS metadata is missing or incomplete';
+
+function incompleteValue(line: number): DamagedFile {
+  return { problem: `the encrypted value on line ${line} is incomplete` };
+}
+
 export function readSopsFile(text: string): SopsFile | DamagedFile {
-  if (/^(?:sops_mac=|\[sops\]\r?$)/m.test(text)) return readFlatFile(text);
+  const pairs = readPairs(text);
+  if (typeof pairs === 'number') return { problem: `line ${pairs} is neither a key nor a comment` };
+  return pairs === undefined ? readTreeFile(text) : readFlatFile(pairs);
+}
+
+/** Reads YAML or JSON. */
+function readTreeFile(text: string): SopsFile | DamagedFile {
   const { documents, lineAt } = parseYaml(text);
   const problem = documents.find((each) => each.problem)?.problem;
   if (problem !== undefined) return { problem: describeYamlError(problem) };
   const metadata = documents.flatMap(({ value }) => Metadata.safeParse(value).data?.sops ?? []);
   const [first] = metadata;
-  if (first === undefined)
-    return { problem: text.includes('ENC[') ? 'its SOPS metadata is missing or incomplete' : notEncrypted };
-  const leaves = leavesOf(documents);
+  if (first === undefined) return { problem: text.includes('ENC[') ? incompleteMetadata : notEncrypted };
+  // In a list, SOPS writes an encrypted comment as an item.
+  const leaves = leavesOf(documents).filter(({ ciphertext }) => !ciphertext?.endsWith(',type:comment]'));
+  const sealed = new Set(leaves.flatMap(({ ciphertext, document }) => (ciphertext ? document : [])));
+  if (documents.some(({ value }, index) => sealed.has(index) && !Metadata.safeParse(value).success))
+    return { problem: incompleteMetadata };
   const broken = leaves.find(({ ciphertext }) => ciphertext !== undefined && !wholeValue.test(ciphertext));
-  if (broken !== undefined)
-    return { problem: `the encrypted value on line ${lineAt(broken.node.range?.[0] ?? 0)} is incomplete` };
+  if (broken !== undefined) return incompleteValue(lineAt(broken.node.range?.[0] ?? 0));
   const values = leaves.flatMap(({ ciphertext, ...leaf }) =>
     ciphertext === undefined ? [] : { ...placeOf(leaf), digest: digestOf(ciphertext) },
   );
@@ -127,30 +142,35 @@ function readSecret(value: unknown, document: number): SopsSecret | undefined {
   };
 }
 
-/** The dotenv and INI formats have one value on each line. */
-function readFlatFile(text: string): SopsFile {
-  const pairs = [...text.matchAll(/^([\w.-]+) *= *(.+?)\r?$/gm)].map(([, key = '', value = '']) => ({
-    key: key.replace(/^sops_/, ''),
-    value,
-    isMetadata: /^sops_|__|^(?:mac|lastmodified|version|unencrypted_suffix)$/.test(key),
-  }));
-  const own = pairs.filter(({ isMetadata }) => !isMetadata);
-  const place = (key: string): ValuePlace => placeOf({ path: [key], document: 0 });
+function readFlatFile(pairs: readonly FlatPair[]): SopsFile | DamagedFile {
+  const metadata = new Map(pairs.flatMap(({ isMetadata, key, value }) => (isMetadata ? [[key, value]] : [])));
+  if (!wholeValue.test(metadata.get('mac') ?? '')) return { problem: incompleteMetadata };
+  const own = pairs.filter(({ isMetadata, value }) => !isMetadata && value !== '');
+  const { sealed = [], clear = [] } = Object.groupBy(own, ({ value }) =>
+    value.startsWith('ENC[') ? 'sealed' : 'clear',
+  );
+  const broken = sealed.find(({ value }) => !wholeValue.test(value));
+  if (broken !== undefined) return incompleteValue(broken.line);
+  const place = ({ key }: FlatPair): ValuePlace => placeOf({ path: [key], document: 0 });
   return {
-    lastEncrypted: dateOf(pairs.findLast(({ key }) => key === 'lastmodified')?.value),
-    recipients: recipientsOf(pairs.flatMap(({ key, value }) => (key.endsWith('_recipient') ? value : []))),
-    values: own.flatMap(({ key, value }) =>
-      wholeValue.test(value) ? { ...place(key), digest: digestOf(value) } : [],
+    lastEncrypted: dateOf(metadata.get('lastmodified')),
+    recipients: recipientsOf(
+      [...metadata].flatMap(([key, value]) => (key.endsWith('_recipient') ? value : [])),
     ),
-    clear: own.filter(({ value }) => !wholeValue.test(value)).map(({ key }) => place(key)),
+    values: sealed.map((each) => ({ ...place(each), digest: digestOf(each.value) })),
+    clear: clear.map(place),
     secrets: [],
   };
 }
 
+/** Threat: a key has markup or look-alike letters. They are encoded as in a URL, so that two keys stay apart. */
 function placeOf({ path, document }: Pick<SopsLeaf, 'path' | 'document'>): ValuePlace {
   const section = sectionOf(path);
-  const key = (section === undefined ? path : path.slice(1)).join('.');
-  return { key: copyOf(key.slice(0, 253).replace(/[^\w./-]/g, '?')), section, document };
+  const key = (section === undefined ? path : path.slice(1)).join('.').slice(0, 253);
+  const shown = key.replace(/[^\w./ -]+/g, (other) =>
+    Buffer.from(other).toString('hex').toUpperCase().replace(/../g, '%$&'),
+  );
+  return { key: copyOf(shown.slice(0, 253)), section, document };
 }
 
 function recipientsOf(all: readonly string[]): readonly string[] {

@@ -1,7 +1,8 @@
 /** Creates the SOPS-encrypted Secret that holds the bot's tokens. */
 
-import { basename, dirname, join } from 'node:path/posix';
+import { basename, join } from 'node:path/posix';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
+import { rulesFilesFor } from '../../../core/formats/sops/rules-file.ts';
 import { type KeyName, Namespace } from '../../../core/names/names.ts';
 import type { Encrypter, EncryptionRule, SopsRules } from '../../../core/ports/encrypter.ts';
 import type { SecretValue } from '../../../core/secret-value.ts';
@@ -11,12 +12,8 @@ import type { Checkout, NewFile } from '../checkout.ts';
 
 /** Finds the nearest `.sops.yaml` in or above a directory, as `sops` does. */
 export function findSopsRules({ files }: Checkout, folder: string): SopsRules | undefined {
-  for (let at = folder; ; at = dirname(at)) {
-    const path = at === '.' ? '.sops.yaml' : join(at, '.sops.yaml');
-    const text = files.get(path);
-    if (text !== undefined) return { path, text };
-    if (at === '.' || at === '') return undefined;
-  }
+  const path = rulesFilesFor(folder).find((each) => files.has(each));
+  return path === undefined ? undefined : { path, text: files.get(path) ?? '' };
 }
 
 export interface TokensFile {

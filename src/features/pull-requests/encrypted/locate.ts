@@ -1,14 +1,14 @@
 /** Finds the file of a bootstrap secret at the head of the base branch. */
 
 import { basename } from 'node:path/posix';
-import { errorBeforeChange } from '../../../core/errors.ts';
+import { errorBeforeChange, fallBackOn } from '../../../core/errors.ts';
 import { everyNamespace, Namespace, ResourceName } from '../../../core/names/names.ts';
-import type { PlannedObject, RepositorySnapshot } from '../../../repository/manifests.ts';
+import type { PlannedObject } from '../../../repository/manifests.ts';
 import { ageKeyError } from '../../../workflows/bootstrap/age-key.ts';
-import { encryptedSuffix } from '../../../workflows/bootstrap/files.ts';
+import { encryptedSuffix, type SecretFinder } from '../../../workflows/bootstrap/files.ts';
 import type { BootstrapSecret } from '../../../workflows/bootstrap/secret.ts';
-import { requireProposalServices } from '../../../workflows/proposals/services.ts';
-import { readBase } from '../plan/repository.ts';
+import { type ProposalServices, requireProposalServices } from '../../../workflows/proposals/services.ts';
+import { readBase, snapshotAt } from '../plan/repository.ts';
 import { type EditContext, type LocatedFile, readLocatedFile } from './plan.ts';
 
 export async function locateFile(context: EditContext, secret: BootstrapSecret): Promise<LocatedFile> {
@@ -16,29 +16,38 @@ export async function locateFile(context: EditContext, secret: BootstrapSecret):
   if (secret.isAgeKey) throw ageKeyError(name);
   context.permissions.require(context.actor, 'propose', { namespace });
   const { commit, snapshot } = await readBase(context, requireProposalServices(context.gitops), name);
-  return readLocatedFile({ name, commit, snapshot, object: await objectOf(context, snapshot, secret) });
+  return readLocatedFile({ name, commit, snapshot, object: objectOf(secret) });
 }
 
-async function objectOf(
-  { gitops }: EditContext,
-  snapshot: RepositorySnapshot,
-  { name, path, namespace, secrets: [first] }: BootstrapSecret,
-): Promise<PlannedObject> {
-  const target = first && { namespace: first.namespace, name: first.name };
-  if (path !== undefined)
-    return target && namespace !== everyNamespace
-      ? { kind: 'Secret', target, path, secret: target.name }
-      : fileObject(path);
-  // The catalog only knows the files whose names mark them as encrypted.
-  const found =
-    target && (await requireProposalServices(gitops).manifests.find(snapshot, { kind: 'Secret', target }));
-  if (found !== undefined) return found;
-  throw errorBeforeChange({
-    code: 'manifest-missing',
-    activity: `looking for the file of ${name}`,
-    problem: `Flux applies ${name}, but Chatelaine found no file in this repository that defines it`,
-    next: 'It may come from a generator or another repository. Change it in your own pull request.',
-  });
+function objectOf({ name, path, namespace, secrets: [first] }: BootstrapSecret): PlannedObject {
+  if (path === undefined)
+    throw errorBeforeChange({
+      code: 'manifest-missing',
+      activity: `looking for the file of ${name}`,
+      problem: `Flux applies ${name}, but Chatelaine found no SOPS file in this repository that defines it`,
+      next: 'It may come from a generator or another repository. Change it in your own pull request.',
+    });
+  if (first === undefined || namespace === everyNamespace) return fileObject(path);
+  return {
+    kind: 'Secret',
+    target: { namespace: first.namespace, name: first.name },
+    path,
+    secret: first.name,
+  };
+}
+
+/** Lets the catalog find a file by its Secret, as `new` and `remove` do. */
+export function secretFinder(inView: ProposalServices['inView']): SecretFinder {
+  return ({ host, deployer, view, commit }, call) => {
+    const snapshot = snapshotAt(host, deployer, commit, call);
+    return ({ namespace, name }) =>
+      inView(view)
+        .manifests.find(snapshot, { kind: 'Secret', target: { namespace, name } })
+        .then(
+          (found) => found?.path,
+          fallBackOn(['manifest-not-editable', 'manifest-refused', 'forge-unexpected'], undefined),
+        );
+  };
 }
 
 /** A proposal's record needs a namespace and a name. For a file, they only name the branch. */

@@ -22,7 +22,7 @@ import {
   requireGitHost,
   requireProposalServices,
 } from '../../../workflows/proposals/services.ts';
-import { rulesFile } from '../plan/bootstrap-support.ts';
+import { readSopsRules } from '../plan/bootstrap-support.ts';
 import { assertNotProposed } from '../plan/repository.ts';
 import { stateForChange } from '../plan/state.ts';
 import { consumersOf, withFreshBaselines } from './baselines.ts';
@@ -110,9 +110,8 @@ export async function findRuleForEdit(
   { snapshot, object, text, keys }: CheckedEdit,
 ): Promise<EncryptionRule | EditObstacle> {
   const { encrypter } = requireProposalServices(context.gitops);
-  const rule = await snapshot.repository
-    .readFile(rulesFile)
-    .then((rules = '') => encrypter.ruleFor({ path: rulesFile, text: rules }, object.path))
+  const rule = await readSopsRules(snapshot.repository, object.path)
+    .then((rules) => rules && encrypter.ruleFor(rules, object.path))
     .catch(fallBackOn(['sops-no-rule', 'sops-rule-unusable', 'sops-rules-unreadable'], undefined));
   const obstacle = encrypter.findObstacle(text, keys, rule ?? { recipients: [] });
   return obstacle ?? rule ?? 'recipients-differ';

@@ -1,15 +1,26 @@
 /** Checks that something in the cluster can decrypt a new bootstrap secret, and still can afterwards. */
 
+import { dirname } from 'node:path/posix';
 import { commandExample } from '../../../core/cards/message.ts';
 import { errorBeforeChange, isKnownError } from '../../../core/errors.ts';
+import { rulesFilesFor } from '../../../core/formats/sops/rules-file.ts';
 import { formatObjectName, type PlainObjectName } from '../../../core/names/names.ts';
-import type { Encrypter } from '../../../core/ports/encrypter.ts';
-import type { RepositorySnapshot } from '../../../repository/manifests.ts';
+import type { Encrypter, SopsRules } from '../../../core/ports/encrypter.ts';
+import type { RepositoryReader, RepositorySnapshot } from '../../../repository/manifests.ts';
 import { assertNotAgeKey, assertNotLeaked, readLeakedAgeKeys } from '../../../workflows/bootstrap/age-key.ts';
 import type { ProposalContext } from '../../../workflows/proposals/services.ts';
 
-/** The SOPS rules that choose the recipients of each file. */
-export const rulesFile = '.sops.yaml';
+/** The rules that `sops` would use if it ran in this file's directory. */
+export async function readSopsRules(
+  repository: RepositoryReader,
+  file: string,
+): Promise<SopsRules | undefined> {
+  for (const path of rulesFilesFor(dirname(file))) {
+    const text = await repository.readFile(path);
+    if (text !== undefined) return { path, text };
+  }
+  return undefined;
+}
 
 /**
  * Throws manifest-refused for an age key, and if the cluster runs Argo CD but not Flux. Threat: Argo CD can't decrypt SOPS files, so it
@@ -39,16 +50,17 @@ export async function assertRulesNotLeaked(
   { repository }: RepositorySnapshot,
   path: string,
 ): Promise<void> {
-  const text = (await repository.readFile(rulesFile)) ?? '';
-  assertNotLeaked(await readLeakedAgeKeys(records, call), path, possibleRecipients(encrypter, text, path));
+  const rules = await readSopsRules(repository, path);
+  const recipients = rules === undefined ? [] : possibleRecipients(encrypter, rules, path);
+  assertNotLeaked(await readLeakedAgeKeys(records, call), path, recipients);
 }
 
 /** `sops` can use rules that the bot can't, so without a usable rule, every recipient counts. */
-function possibleRecipients(encrypter: Encrypter, text: string, path: string): readonly string[] {
+function possibleRecipients(encrypter: Encrypter, rules: SopsRules, path: string): readonly string[] {
   try {
-    return encrypter.ruleFor({ path: rulesFile, text }, path).recipients;
+    return encrypter.ruleFor(rules, path).recipients;
   } catch (error) {
     if (!isKnownError(error)) throw error;
-    return text.match(/age1[0-9a-z]{58}/g) ?? [];
+    return rules.text.match(/age1[0-9a-z]{58}/g) ?? [];
   }
 }

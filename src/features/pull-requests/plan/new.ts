@@ -48,7 +48,7 @@ import { pathsLastReadBy } from '../../unread-paths/exports.ts';
 import { plannedWrite, withKeys } from '../apply/write-values.ts';
 import { destroyCommand } from '../cards.ts';
 import { requestedKeysOf } from './addition.ts';
-import { assertCanDecrypt, rulesFile } from './bootstrap-support.ts';
+import { assertCanDecrypt, readSopsRules } from './bootstrap-support.ts';
 import {
   assertNameIsFree,
   assertNamespaceExists,
@@ -352,30 +352,30 @@ async function planFiles(
  * Plans a Secret manifest that is encrypted for the cluster's key. Only the encrypted text is planned, journaled and
  * pushed. Throws if the SOPS rules don't allow the file.
  */
-export async function planEncryptedFile(
+export function planEncryptedFile(
   { manifests, encrypter }: Pick<ProposalServices, 'manifests' | 'encrypter'>,
   snapshot: RepositorySnapshot,
   target: PlainObjectName,
   { values, leaked }: { readonly values: SecretValues; readonly leaked: LeakedAgeKeys },
 ): Promise<ManifestChange> {
-  const text = await snapshot.repository.readFile(rulesFile);
-  if (text === undefined) throw noSopsRules();
   return manifests.newEncryptedSecret(snapshot, {
     target,
     category: 'bootstrap',
-    encrypted(path, object) {
-      const rule = encrypter.ruleFor({ path: rulesFile, text }, path);
+    async encrypted(path, object) {
+      const rules = await readSopsRules(snapshot.repository, path);
+      if (rules === undefined) throw noSopsRules(path);
+      const rule = encrypter.ruleFor(rules, path);
       assertNotLeaked(leaked, path, rule.recipients);
       return encrypter.encryptSecret({ ...object, type: 'Opaque', labels: {}, values }, rule);
     },
   });
 }
 
-function noSopsRules(): ChatelaineError {
+function noSopsRules(path: string): ChatelaineError {
   return errorBeforeChange({
     code: 'sops-no-rule',
     activity: 'planning an encrypted Secret',
-    problem: `the repository has no ${rulesFile} at its root`,
+    problem: `the repository has no .sops.yaml in or above the directory of ${path}`,
     next: 'If you use SOPS, add that file with a creation rule for the cluster’s age recipient. Otherwise store the secret in Vault with --category infrastructure.',
   });
 }

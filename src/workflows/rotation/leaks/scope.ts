@@ -32,6 +32,7 @@ import {
 } from '../../../keys/leaks/leaked-objects.ts';
 import { type CatalogSource, describeGap, readCatalog } from '../../bootstrap/catalog.ts';
 import { encryptedSuffix } from '../../bootstrap/files.ts';
+import { unreadGap } from '../../bootstrap/unread.ts';
 import { suppliesAllValues } from '../batch/mounts.ts';
 import { isInScopeCluster, patternOf, userOfScope } from '../batch/selection.ts';
 import type { PlannedManualStep } from '../batch/state.ts';
@@ -80,7 +81,7 @@ export async function findUnmanagedValues(
   const all = await Promise.all(
     clustersToSearch(context, scopes).map((each) => findInCluster(each, scopes, files.secrets)),
   );
-  const gap = catalog.gaps.find(({ source }) => source === 'files');
+  const gap = catalog.gaps.find(({ source }) => source === 'files') ?? unreadGap(context, catalog);
   const unchecked = gap && {
     kind: '',
     name: 'SOPS files',

@@ -2,13 +2,14 @@
 
 import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import type { Card } from '../../../src/core/cards/card.ts';
-import { formatObjectName, VaultPath } from '../../../src/core/names/names.ts';
+import { VaultPath } from '../../../src/core/names/names.ts';
 import { listKeys } from '../../../src/core/text.ts';
+import { withShellCommands } from '../../../src/features/pull-requests/cards.ts';
 import type { Removal } from '../../../src/features/pull-requests/plan/removal.ts';
 import { proposalSubject } from '../../../src/workflows/proposals/proposal.ts';
 
 export function previewCard(
-  { state, workloads }: Removal,
+  { state, users }: Removal,
   { path, mount }: { readonly path?: VaultPath | undefined; readonly mount?: string | undefined },
 ): Card {
   const { progress, files } = state;
@@ -32,12 +33,10 @@ export function previewCard(
       },
       {
         label: 'Used by',
-        value:
-          workloads.map((each) => `${each.kind} ${formatObjectName(each)}`).join(', ') ||
-          'no workloads found',
+        value: users.join(', ') || 'no workloads found',
       },
     ],
-    lines: progress.notes,
+    lines: progress.notes.map(withShellCommands),
     actions: [
       {
         label: 'Open a pull request',

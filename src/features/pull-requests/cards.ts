@@ -3,7 +3,9 @@
 import {
   type Card,
   type Field,
+  findShellCommands,
   formatMarkup,
+  isShellCommand,
   type Link,
   type Step,
   sentence,
@@ -29,7 +31,7 @@ export function proposalCard(progress: ProposalProgress, content: CardContent): 
   const [shown, hidden] = isVoid ? [[], current] : [current, []];
   return {
     ...content,
-    lines: [...(content.lines ?? []), ...shown],
+    lines: [...(content.lines ?? []), ...shown.map(withShellCommands)],
     fields: [...(content.fields ?? []), ...publicKeyFields(progress)],
     steps: proposalSteps(progress),
     details: [
@@ -40,6 +42,12 @@ export function proposalCard(progress: ProposalProgress, content: CardContent): 
     ],
     links: pullRequestLinks(progress),
   };
+}
+
+/** A note is stored as text, in which backticks mark a command. */
+export function withShellCommands(note: string): Text {
+  const parts = findShellCommands(note);
+  return parts.some(isShellCommand) ? parts : note;
 }
 
 /** Describes the change, so that a removal can't be mistaken for an addition: `Remove media/sonarr`. */

@@ -137,7 +137,8 @@ function reviewList({ change, category, keys = [] }: ProposalFacts): string {
     bootstrap: [encryptedCheck],
     certificate: [certificateCheck],
   };
-  const removalChecks = keys.length === 0 ? checksByChange.remove : ['no app still needs the removed keys'];
+  const wholeChecks = byCategory[category] === undefined ? checksByChange.remove : ['nothing still needs it'];
+  const removalChecks = keys.length === 0 ? wholeChecks : ['no app still needs the removed keys'];
   const categoryChecks =
     change === 'remove' ? removalChecks : (byCategory[category] ?? checksByChange[change]);
   const list = [...categoryChecks, 'no unexpected files change, and you know why the change was requested'];

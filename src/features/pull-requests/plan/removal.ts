@@ -12,8 +12,7 @@ import {
   VaultPath,
 } from '../../../core/names/names.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
-import type { Workload } from '../../../core/ports/workloads.ts';
-import { count, listInProse, nameKeys, plural } from '../../../core/text.ts';
+import { count, listInProse, plural } from '../../../core/text.ts';
 import type { RequestContext } from '../../../engine/operation.ts';
 import { visibleNamespaces } from '../../../engine/permissions/permissions.ts';
 import { pathsOf } from '../../../engine/permissions/visible-secrets.ts';
@@ -23,7 +22,7 @@ import {
   type ManifestChange,
   type RepositorySnapshot,
 } from '../../../repository/manifests.ts';
-import { describeNote, type Note } from '../../../repository/notes.ts';
+import { describeNote } from '../../../repository/notes.ts';
 import { isSearchable, maxFilesSearched, mentions } from '../../../repository/references.ts';
 import { assertNotAgeKey } from '../../../workflows/bootstrap/age-key.ts';
 import { parseTarget } from '../../../workflows/proposals/parse-target.ts';
@@ -34,6 +33,7 @@ import {
   requireProposalServices,
 } from '../../../workflows/proposals/services.ts';
 import { keysRead, vaultPathOf } from './addition.ts';
+import { findRemovalUsers } from './removal-users.ts';
 import { readBase } from './repository.ts';
 import { type Facts, stateForChange } from './state.ts';
 
@@ -49,14 +49,14 @@ export interface RemovalRequest {
 
 export interface Removal {
   readonly state: ProposeState;
-  /** Workloads that use the Secret now. */
-  readonly workloads: readonly Workload[];
+  /** The workloads and databases that use the Secret now. */
+  readonly users: readonly string[];
 }
 
 /** Plans the removal without changing anything. Throws if the secret can't be removed. */
 export async function planRemoval(context: ProposalContext, request: RemovalRequest): Promise<Removal> {
   const gitops = requireProposalServices(context.gitops);
-  const { actor, permissions, vault, cluster, secretSync, workloads } = context;
+  const { actor, permissions, vault, secretSync } = context;
   const target = parseTarget(request.target, context.view);
   const ownPath = findOwnPath(context, gitops, { target, request });
   permissions.require(actor, 'remove', {
@@ -78,14 +78,16 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
       ? ownPath
       : undefined;
   await assertCanDelete(base.snapshot, vault.mount, path);
-  const users = cluster.health().ready
-    ? workloads.workloadsUsing(target.namespace, filePlan.object.secret)
-    : [];
+  const users = await findRemovalUsers(context, {
+    object: filePlan.object,
+    keys: request.keys,
+    path: ownPath,
+  });
   const plan = {
     ...filePlan,
     notes: [
       ...filePlan.notes,
-      ...workloadNotes(users, filePlan, request.keys),
+      ...users.notes,
       ...(await holderNotes(context, filePlan, path)),
       ...vaultNotes(request, isWhole ? path : ownPath, readingClusters),
     ],
@@ -93,7 +95,7 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
   const { category, reason } = request;
   const keys = request.keys.map((key) => ({ key }));
   const facts: Facts = { change: 'remove', target, category, plan, keys, path, reason };
-  return { state: stateForChange(context, facts, base.commit), workloads: users };
+  return { state: stateForChange(context, facts, base.commit), users: users.names };
 }
 
 /**
@@ -216,22 +218,6 @@ function refused(problem: string): ChatelaineError {
     problem,
     next: say`See ${suggest('secret remove', { help: true })} for what the command supports, or make the change in your own pull request.`,
   });
-}
-
-function workloadNotes(
-  workloads: readonly Workload[],
-  { object }: ManifestChange,
-  keys: readonly KeyName[],
-): readonly Note[] {
-  if (workloads.length === 0) return [];
-  const names = workloads.map((each) => `${each.kind} ${formatObjectName(each)}`).join(', ');
-  return keys.length === 0
-    ? [`${names} may stop working without the Secret ${object.secret}.`]
-    : [
-        {
-          beforeMerge: `Check that ${names} can do without ${nameKeys(keys)}. The Secret ${object.secret} keeps its other keys.`,
-        },
-      ];
 }
 
 /**

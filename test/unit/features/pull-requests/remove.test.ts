@@ -13,6 +13,7 @@ import { timeoutSignal } from '../../../support/fast-clock.ts';
 import { type GitHarness, openGitHarness, readByName, readWhole } from '../../../support/git-harness.ts';
 import { mediaPerson, shownText } from '../../../support/harness.ts';
 import { openLoss } from '../../../support/lost-data.ts';
+import { wordsOf } from '../../../support/read-card.ts';
 import { recordsIn } from '../../../support/records.ts';
 import { until } from '../../../support/until.ts';
 
@@ -421,6 +422,28 @@ describe('without a category', () => {
     expect(shownText(card)).toContain(`secret remove media/site --category ${category} --confirm`);
   });
 
+  test('says that a certificate’s private key stays, and how to delete it', async () => {
+    const harness = open();
+    harness.gitHost.putAll({
+      'kubernetes/apps/media/site/app/kustomization.yaml':
+        'resources:\n  - ./certificate.yaml\n  - ./service.yaml\n',
+      'kubernetes/apps/media/site/app/service.yaml':
+        'apiVersion: v1\nkind: Service\nmetadata:\n  name: site\n',
+      'kubernetes/apps/media/site/app/certificate.yaml':
+        'apiVersion: cert-manager.io/v1\nkind: Certificate\nmetadata:\n  name: site\nspec:\n  secretName: site-tls\n',
+    });
+    const advice = /the private key stays.* kubectl delete secret -n media site-tls --ignore-not-found/;
+    const preview = await harness.ask('secret remove media/site');
+    expect(wordsOf(preview)).toMatch(advice);
+    await harness.ask(preview.actions[0].command);
+    const body = harness.gitHost.texts.findLast((each) => each.includes('Before you approve'));
+    expect(body).toContain('the private key stays');
+    expect(body).not.toContain('Vault');
+    harness.gitHost.merge(1);
+    await harness.follow(() => lastOf(harness).state === 'success');
+    expect(wordsOf(lastOf(harness))).toMatch(advice);
+  });
+
   test('doesn’t offer the namesake of an ExternalSecret that is only in the cluster', async () => {
     const harness = await withMerged(certificate);
     harness.cluster.add(externalSecret('media/site', ['media/site']));
@@ -434,5 +457,52 @@ describe('without a category', () => {
         'apiVersion: cert-manager.io/v1\nkind: Certificate\nmetadata:\n  name: site\nspec:\n  secretName: site-tls\n',
     });
     expect(shownText(await harness.ask(line))).toContain('Both a Certificate and an encrypted Secret');
+  });
+});
+
+describe('a database that takes a login from the secret', () => {
+  function withDatabase(password: string): GitHarness {
+    const harness = open();
+    harness.vault.put('media/plex', { claim: 'x', other: 'y' });
+    const database = { kind: 'Cluster', ...objectName('media/plex-db'), user: 'app' };
+    harness.cluster.databases.push({
+      ...database,
+      reader: objectName('media/plex'),
+      password: [password],
+      username: [],
+    });
+    return harness;
+  }
+
+  test.each(['media/plex', 'media/plex claim'])('is named by remove %s', async (what) => {
+    const harness = withDatabase('claim');
+    harness.gitHost.put(
+      `${folder}/externalsecret.yaml`,
+      readWhole.replace('PLEX_CLAIM', 'OTHER: "{{ .other }}"\n        PLEX_CLAIM'),
+    );
+    const preview = await harness.ask(`secret remove ${what}`);
+    expect(wordsOf(preview)).toContain('The login of user app in Cluster media/plex-db comes from');
+    expect(preview.fields.at(-1).value).toContain('Cluster media/plex-db');
+    await harness.ask(preview.actions[0].command);
+    expect(harness.gitHost.texts.join()).toContain('Cluster media/plex');
+  });
+
+  test('isn’t named if it reads another key', async () => {
+    const harness = withDatabase('other');
+    harness.gitHost.put(
+      `${folder}/externalsecret.yaml`,
+      readWhole.replace('PLEX_CLAIM', 'OTHER: "{{ .other }}"\n        PLEX_CLAIM'),
+    );
+    const words = wordsOf(await harness.ask('secret remove media/plex claim'));
+    expect(words).toContain('Nothing has changed yet');
+    expect(words).not.toContain('plex-db');
+  });
+
+  test('is unknown if the databases can’t be listed', async () => {
+    const harness = open();
+    vi.spyOn(harness.cluster, 'databaseUsers').mockRejectedValue(fault('kubernetes-unreachable'));
+    expect(wordsOf(await harness.ask('secret remove media/plex'))).toContain(
+      'Check that no database takes a login',
+    );
   });
 });

@@ -97,6 +97,8 @@ export const PlanStep = z.strictObject({
 export type PlanStep = z.infer<typeof PlanStep> & {
   /** Set if the requester may not see the object. Such a step is only counted. */
   readonly isHidden?: boolean;
+  /** The secret that the step is for, if the plan covers several. */
+  readonly part?: string;
   /** What to offer first, if the requester is asked whether to take this step. */
   readonly instead?:
     | { readonly label: string; readonly command: BotCommand; readonly opensForm?: boolean }
@@ -143,3 +145,9 @@ export const noWayBack = {
   reason: 'no-way-back',
   message: 'Vault keeps only one version of this path (max_versions), so this change can’t be undone',
 } as const;
+
+/** The reason of a note about another app that reads a path whose old versions will be deleted. */
+export const losesVersions = 'loses-versions';
+
+/** The reason of a step that only records a leak. The path's old versions are deleted once a person has replaced its values. */
+export const leakRecorded = 'leak-recorded';

@@ -63,7 +63,7 @@ export function leakPreviewCard(
     title: free.length > 0 ? `Rotate ${values} in ${scope}?` : `Nothing to rotate automatically in ${scope}`,
     lines: [
       ...list('Revoke these first, because they work until you do:', plan.manual.flatMap(revocationOf)),
-      ...list('Chatelaine will replace these and restart their apps:', free.map(describeItem)),
+      ...list('Chatelaine will replace these:', free.map(describeItem)),
       ...list(
         'These have pods from before an edit of their ExternalSecret, and will restart too:',
         olderWorkloads(plan, frozen),
@@ -74,7 +74,6 @@ export function leakPreviewCard(
         'Your new values will also restart these, which have pods from before an edit:',
         plan.olderWorkloads,
       ),
-      ...deletionLines(state),
       ...(state.keys === undefined ? [] : ['No other key will be changed or recorded as leaked.']),
       ...(isFrozen ? [frozenLeakAdvice] : []),
       ...assumed,
@@ -115,12 +114,6 @@ function notSecretLines({ keys }: BatchPlan['state'], before: string | undefined
   return keys === undefined || before !== undefined
     ? []
     : ['A key that is marked as not secret can’t be reported.'];
-}
-
-function deletionLines({ rotations, manualPaths = [] }: BatchPlan['state']): readonly Text[] {
-  return rotations.length + manualPaths.length > 0
-    ? ['Old versions will be deleted, except those that may still be needed.']
-    : [];
 }
 
 const maxListed = 8;

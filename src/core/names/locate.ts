@@ -87,6 +87,11 @@ export function isNameOf(name: string, fullName: string): boolean {
   return name === fullName || name === withoutCluster(fullName);
 }
 
+/** Whether a Vault path has the name of this secret, as `media/sonarr` has for `staging:media/sonarr`. */
+export function isNamedAfter(secret: string, path: string): boolean {
+  return withoutCluster(secret) === path;
+}
+
 /** Returns the full name of an object's namesake in another cluster. */
 export function namesakeIn(cluster: ClusterName, fullName: string): string {
   return inCluster(cluster, withoutCluster(fullName));

@@ -25,8 +25,12 @@ const fixedTexts = {
     'Another key has a new value that its server doesn’t have yet. A restart would lock the app out, so the app will keep all its old values until you finish that change.',
 };
 
+/** In a plan for several secrets, each text starts with those that it is about. */
 export function describeSurprises(surprises: readonly Surprise[]): readonly string[] {
-  return [...new Set(surprises.map(describeSurprise))];
+  return [...Map.groupBy(surprises, describeSurprise)].map(([text, same]) => {
+    const parts = [...new Set(same.flatMap(({ part }) => part ?? []))];
+    return parts.length === 0 ? text : `${listInProse(shortenNames(parts))}: ${text}`;
+  });
 }
 
 export function describeSurprise(surprise: Surprise): string {

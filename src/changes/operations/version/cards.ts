@@ -10,6 +10,7 @@ import {
   type Text,
 } from '../../../core/cards/card.ts';
 import { adviceLine, errorLines } from '../../../core/cards/error-card.ts';
+import { isNamedAfter } from '../../../core/names/locate.ts';
 import { formatObjectName } from '../../../core/names/names.ts';
 import { runsPods } from '../../../core/ports/workloads.ts';
 import { nameKeys, nameOrCount, plural } from '../../../core/text.ts';
@@ -88,9 +89,19 @@ export function versionCard(fullState: VersionState, status: OperationStatus, wo
     unverified: unknownWriter(state, wording) ?? unread(fullState, wording),
     complete: (verdict) => ({
       title: `${capitalise(wording.done)} ${describeSubject(state)}`,
-      lines: [deliveredLine(state, verdict), ...unsavedMetadataLines(state), ...lines],
+      lines: [
+        deliveredLine(state, verdict),
+        ...otherPathLines(state),
+        ...unsavedMetadataLines(state),
+        ...lines,
+      ],
     }),
   }));
+}
+
+/** The title names the secret, which says nothing about a path with another name. */
+function otherPathLines({ target, mount, path }: VersionState): readonly Text[] {
+  return isNamedAfter(target, path) ? [] : [`The value is stored in ${mount}/${path}.`];
 }
 
 /** The later change has its own message, with the current state. */

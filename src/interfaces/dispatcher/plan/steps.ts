@@ -21,7 +21,8 @@ export function stepsOfWork(context: CommandContext, work: PlannedWork): Promise
     });
   const planPart: PlanStepsContext['planPart'] = async (part) => {
     freezes ??= context.freezes.readRecent(context.call);
-    return { frozen: frozenStep(context, await freezes, part), steps: await stepsOf(part) };
+    const frozen = frozenStep(context, await freezes, part);
+    return { frozen, steps: (await stepsOf(part)).map((step) => ({ ...step, part: part.target })) };
   };
   return stepsOf(work);
 }

@@ -60,6 +60,7 @@ import {
   isScheduled,
   type ManualStep,
 } from './state.ts';
+import { touchedLines } from './touched.ts';
 
 function describePassword(target: string): string {
   return `the database password for ${target}`;
@@ -156,14 +157,13 @@ export function previewCard(plan: BatchPlan, before?: string): Card {
     title: `Rotate ${count(values, 'value')} in ${describeBatchScope(scope)}?`,
     lines: [
       'Nothing has changed yet.',
-      'Workloads will be restarted if necessary.',
       ...(state.spansClusters
         ? ['Each value will be delivered to every cluster that reads it, in rollout order.']
         : []),
       ...open,
       ...batchWarnings(plan),
       ...issuerWarnings(plan),
-      // Last, because a phone shows only the lines just above the button.
+      // These come late, because a phone shows only the lines just above the button.
       ...confirmedLines(state),
     ],
     details: rotations.map(describeItem),
@@ -431,6 +431,7 @@ function finalCard(fullState: BatchState, state: BatchState, { fault }: Operatio
     title: isFailing ? failingTitle(state) : (evidence.title ?? summary),
     lines: [
       ...(isFailing ? [`${summary}.`] : []),
+      ...touchedLines(rotations),
       ...evidence.lines,
       ...(isScheduled(state) ? scheduledLines(rotations) : []),
       ...stopLines(state, fault),

@@ -15,6 +15,7 @@ import type { RequestContext } from '../../../engine/operation.ts';
 import type { FreezeScope } from '../../../engine/permissions/freeze-scope.ts';
 import { hasRoomToGrow } from '../../../engine/records/text.ts';
 import { isIssuedElsewhere } from '../../../keys/answer/answer.ts';
+import { isRotatedSince } from '../../../keys/metadata/dates.ts';
 import { secretKeysAmong } from '../../../keys/metadata/locations.ts';
 import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
 import { changeInVault } from '../../../keys/refusals/refusal-text.ts';
@@ -27,6 +28,7 @@ import { findReplaceable } from '../kinds/kv-eligibility.ts';
 import { assertKeysFound, findWiderKeys, limitToKeys, unknownWordError } from '../leaks/keys.ts';
 import { findLaterRestarts } from '../leaks/later-restarts.ts';
 import { findUnmanagedValues, type UnmanagedValues } from '../leaks/scope.ts';
+import { findLaterItems } from '../leaks/since-preview.ts';
 import { passwordLabel } from './cards.ts';
 import {
   type BatchItem,
@@ -134,6 +136,8 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     parts,
     manual,
     ...leakedValues(plans, manual, unmanaged),
+    laterItems: selections.flatMap((each) => findLaterItems(each, state.since)),
+    repeats: ordered.flatMap(({ rotation, isRepeat }) => (rotation && isRepeat ? rotation : [])),
     widerNames: noteWiderReadings(context, scopes, widerKeys),
     leakedKeys: request.keys && selections.flatMap(leakedKeysIn),
     olderWorkloads: plans.flatMap((each) => each.olderWorkloads ?? []),
@@ -298,6 +302,8 @@ interface ItemPlan {
   readonly work?: PlannedWorkOfItem | undefined;
   /** Whether the item was already written after `before`, but is not finished. */
   readonly isRetry?: boolean;
+  /** Whether one of its own values was replaced after `before`. */
+  readonly isRepeat?: boolean;
   readonly unknownFormats?: readonly string[];
   readonly olderWorkloads?: readonly string[];
   readonly left: readonly PlannedManualStep[];
@@ -318,7 +324,7 @@ async function planRole(
     const isRetry =
       since !== undefined &&
       Date.parse((await context.vault.staticRole(role, context.call)).lastRotation) >= Date.parse(since);
-    return { left: [], isRetry, work, rotation: { target, role, state: 'waiting' } };
+    return { left: [], isRetry, isRepeat: isRetry, work, rotation: { target, role, state: 'waiting' } };
   } catch (error) {
     return {
       left: [{ cause: 'refused', what: passwordLabel(target), next: explainFailure(context, error) }],
@@ -422,6 +428,7 @@ async function planKeys(
   return {
     left: [],
     isRetry,
+    isRepeat: isRetry && keys.some((key) => isRotatedSince(metadata, key, since)),
     unknownFormats,
     work,
     rotation: waitingItem(context, item),

@@ -3,12 +3,15 @@
 import type { SingleDeliveryState } from '../../../changes/delivery/deliveries.ts';
 import { deliveryInventory } from '../../../changes/delivery/inventory.ts';
 import { planContextOf } from '../../../changes/delivery/plan/context.ts';
+import { formatWorkload } from '../../../changes/delivery/state.ts';
 import { addHolders } from '../../../changes/leaks/check.ts';
 import { findHoldersOfLeakedRole } from '../../../changes/leaks/holders.ts';
 import { isVisible } from '../../../changes/verdict/inventory.ts';
 import { unusedSecretLines } from '../../../changes/verdict/inventory-cards.ts';
 import type { Call } from '../../../core/async/call.ts';
 import { attempt } from '../../../core/async/interruption.ts';
+import { isNameOf } from '../../../core/names/locate.ts';
+import { formatObjectName } from '../../../core/names/names.ts';
 import { childContext, runChild } from '../../../engine/child.ts';
 import type { Context, StepContext } from '../../../engine/operation.ts';
 import { extendedMarkPatch } from '../../../keys/metadata/leaked-versions.ts';
@@ -31,7 +34,7 @@ export async function runRotation(
   batch: StepContext<BatchState>,
   rotation: RunningRotation,
   awaitPeers: Call['awaitPeers'],
-): Promise<(BatchResult & Pick<ItemRotation, 'todo'>) | 'repeat'> {
+): Promise<(BatchResult & Pick<ItemRotation, 'todo' | 'touched'>) | 'repeat'> {
   const { isLeak, settings } = batch.state;
   const context = rotationContext(batch, rotation, { ...batch.call, awaitPeers });
   const unmarked = isLeak ? await markLeakedVersions(context, rotation, batch.state) : undefined;
@@ -43,7 +46,35 @@ export async function runRotation(
   const result = await rotation.kind.finishInBatch(context, isLeak, planning);
   if (result === 'repeat') return result;
   const todo = isLeak && result.state === 'unverified' ? await findOpenItem(context, rotation) : undefined;
-  return { ...withReasons(result, unusedSecretReason(context), unmarked), ...(todo && { todo }) };
+  return {
+    ...withReasons(result, unusedSecretReason(context), unmarked),
+    ...(todo && { todo }),
+    touched: touchedBy(context, rotation),
+  };
+}
+
+/** Limits the size of the journal. */
+const maxNamedRestarts = 10;
+
+function touchedBy(
+  context: StepContext<SingleDeliveryState>,
+  rotation: RunningRotation,
+): ItemRotation['touched'] {
+  const { target, consumers } = context.state;
+  const canSee = requesterVisibility(context);
+  const others = consumers.filter(
+    (each) =>
+      each.state === 'ready' &&
+      each.by !== 'nobody' &&
+      each.by !== 'kubelet' &&
+      !isNameOf(target, formatObjectName(each)),
+  );
+  const restarted = others
+    .filter((each) => isVisible(each, canSee))
+    .slice(0, maxNamedRestarts)
+    .map(formatWorkload);
+  const kv = kvStateOf(rotation);
+  return { path: kv && `${kv.mount}/${kv.path}`, restarted, unnamed: others.length - restarted.length };
 }
 
 /** Finds the most urgent to-do item that a rotation after a leak has left. It only orders the result, so it may fail. */

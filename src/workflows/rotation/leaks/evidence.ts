@@ -3,7 +3,7 @@
 import { adviseOnDeletion, describeUnproven } from '../../../changes/delivery/cards/kept-versions.ts';
 import type { UnprovenVersions } from '../../../changes/delivery/state.ts';
 import { count, listInProse, listKeys, plural, quoteIfWord } from '../../../core/text.ts';
-import { type ItemRotation, isRoleItem } from '../batch/state.ts';
+import { type ItemRotation, isRoleItem, shownPathOfItem } from '../batch/state.ts';
 import type { BatchReason } from '../kinds/batch-reasons.ts';
 
 const maxNamed = 3;
@@ -63,11 +63,9 @@ function versionLines(items: readonly ItemRotation[], isFinished: boolean, app?:
   const done = items.filter((each) => each.state === 'rotated' && !isRoleItem(each));
   const kept = done.filter(({ hasUnprovenVersions }) => hasUnprovenVersions);
   if (done.length === 0) return [];
-  if (kept.length === 0) {
-    const which = isFinished ? '' : ` of ${listTargets(done)}`;
-    return [`The old versions${which} were deleted, but a Vault admin can recover them.`];
-  }
-  const statement = `Older versions of ${listTargets(kept)} are still in Vault.`;
+  if (kept.length === 0)
+    return [`The old versions of ${listPaths(done)} were deleted, but a Vault admin can recover them.`];
+  const statement = `Older versions of ${listPaths(kept)} are still in Vault.`;
   const unproven = greatestLoss(kept);
   // The to-do list only asks for the deletion once the leaks are closed.
   if (!isFinished || unproven === undefined) return [statement];
@@ -117,7 +115,18 @@ function adviseOnPaths({ code, keys }: UnprovenVersions, apps: number): string {
 }
 
 function listTargets(items: readonly ItemRotation[]): string {
-  const targets = [...new Set(items.map(({ target }) => target))];
-  const more = targets.length - maxNamed;
-  return listInProse([...targets.slice(0, maxNamed), ...(more > 0 ? [count(more, 'other secret')] : [])]);
+  return listSome(
+    items.map(({ target }) => target),
+    'other secret',
+  );
+}
+
+function listPaths(items: readonly ItemRotation[]): string {
+  return listSome(items.map(shownPathOfItem), 'other path');
+}
+
+function listSome(all: readonly string[], noun: string): string {
+  const names = [...new Set(all)];
+  const more = names.length - maxNamed;
+  return listInProse([...names.slice(0, maxNamed), ...(more > 0 ? [count(more, noun)] : [])]);
 }

@@ -15,6 +15,7 @@ import {
 } from '../batch/cards.ts';
 import { finalItems } from '../batch/progress.ts';
 import { BatchState, isRoleItem } from '../batch/state.ts';
+import { touchedLines } from '../batch/touched.ts';
 import { explainItem } from '../kinds/batch-reasons.ts';
 
 /** The longest text that every user interface, such as Slack, can show in one card without truncating it. */
@@ -43,7 +44,10 @@ export function leakReportCards(state: BatchState, { actor, requestId }: Operati
         const result = isRoleItem(each)
           ? `Replaced at ${at}. The old password no longer works.`
           : `Replaced with a new value (v${each.version}).${deletion}`;
-        return formatBullet(itemLabel(each), [result, explainItem(each)].filter(Boolean).join(' '));
+        return formatBullet(
+          itemLabel(each),
+          [result, ...touchedLines([each]), explainItem(each)].filter(Boolean).join(' '),
+        );
       }),
     ...deletionLines(state),
     ...(open.length === 0 ? ['Chatelaine found nothing else to replace.'] : []),

@@ -40,7 +40,7 @@ describe('secret leaked', () => {
       "· Rotate 1 value in “home” and media/jellyfin?
         Revoke these first, because they work until you do:
         • smtp-password in home/paperless: revoke it at your mail provider now
-        Chatelaine will replace these and restart their apps:
+        Chatelaine will replace these:
         • api-key in media/jellyfin
         You must do the rest:
         • smtp-password in home/paperless: enter a new value
@@ -48,7 +48,10 @@ describe('secret leaked', () => {
         • “token” in home/sonarr: say where else it is stored
         • db-password in home/paperless: change it in the other system, then here
         • home/search: handle it directly in Vault
-        Old versions will be deleted, except those that may still be needed.
+        New values in: kv/media/jellyfin.
+        Restarts: Deployment home/homarr and Deployment media/jellyfin.
+        Old versions to delete, unless still needed: kv/media/jellyfin, kv/home/paperless and kv/home/sonarr.
+        Other apps that lose those versions: home/homarr and home/search.
         Needs manual action:
         • db-password in home/paperless: Another system also stores this value. Change it there first, then run /secret set home/paperless db-password.
         • secret-key in home/paperless: secret-key looks like a value that only Paperless-ngx uses, so a restart should be enough. Run /secret rotate home/paperless secret-key, which asks you first. If a third party issued it, revoke it there first.
@@ -168,7 +171,8 @@ describe('secret leaked', () => {
     const card = await harness.ask('secret leaked media/jellyfin --confirm');
     expect(shownText(card)).toMatchInlineSnapshot(`
       "✓ Replaced 1 leaked value in media/jellyfin   asked by @robin
-        The old versions were deleted, but a Vault admin can recover them.
+        Restarted Deployment home/homarr.
+        The old versions of kv/media/jellyfin were deleted, but a Vault admin can recover them.
         ✓ api-key in media/jellyfin
         The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.
         Only this cluster was checked. You still need to review any Secrets that were created by hand or by Helm, and any Vault paths that no ExternalSecret uses. An old value was only tested if its key has a login check or an issuer. Sessions and tokens that were made with it may still work.
@@ -418,8 +422,9 @@ describe('secret leaked', () => {
       const card = await harness.ask('secret leaked media/jellyfin media/linkding --confirm');
       expect(shownText(card)).toMatchInlineSnapshot(`
         "✓ Replaced 2 leaked values in media/jellyfin and media/linkding   asked by @robin
+          Restarted Deployment home/homarr.
           Vault has changed the leaked database password for media/linkding.
-          The old versions were deleted, but a Vault admin can recover them.
+          The old versions of kv/media/jellyfin were deleted, but a Vault admin can recover them.
           ✓ api-key in media/jellyfin
           ✓ the database password for media/linkding
           The old versions of the replaced values were deleted from Vault. They can still be recovered until a Vault admin permanently destroys them.

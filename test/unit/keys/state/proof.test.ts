@@ -104,7 +104,7 @@ describe('an entered value without a check', () => {
   test('keeps its last working version through the leak of a generated key', async () => {
     const { leak, set, isReadable } = open({ cookie: 'vault-only', password: 'shared' });
     await set('password');
-    expect(wordsOf(await leak())).toContain('Older versions of media/shop are still in Vault');
+    expect(wordsOf(await leak())).toContain('Older versions of kv/media/shop are still in Vault');
     expect([7, 8].map(isReadable)).toEqual([true, false]);
   });
 });

@@ -3,7 +3,7 @@ import { isMarkedAsLeaked } from '../../../../../src/keys/metadata/leaked-versio
 import { readValueRecords } from '../../../../../src/keys/metadata/values/records.ts';
 import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
 import { enterValue } from '../../../../support/fake-logins.ts';
-import { canary, openHarness, shownText } from '../../../../support/harness.ts';
+import { canary, clock, openHarness, shownText } from '../../../../support/harness.ts';
 
 const path = 'shop/web';
 
@@ -35,7 +35,10 @@ test('after a rotation, the confirmation marks the previewed value and not the n
   const { currentVersion } = await metadata();
   const confirm = await preview(harness);
   await harness.ask(`secret rotate ${path} token`);
-  expect(shownText(await confirm())).toMatch(/The plan has changed.*The leak is on the to-do list/s);
+  const question = shownText(await confirm());
+  expect(question).toMatch(/The plan has changed.*The leak is on the to-do list/s);
+  expect(question).toContain('Someone has already replaced “token” in shop/web');
+  expect(question).not.toContain('any value yet');
   expect(await leaked()).toEqual([`token in ${currentVersion}`]);
   expect(isMarkedAsLeaked(await metadata(), currentVersion)).toBe(true);
   expect(isMarkedAsLeaked(await metadata(), currentVersion + 1)).toBe(false);
@@ -80,3 +83,22 @@ test('a path with too many keys for its metadata stays on the list until a perso
   await harness.ask(`secret leaked ${path} --replaced --confirm`);
   expect(await todo()).not.toContain('after a leak');
 });
+
+test.each([
+  ['a vendor’s token', 'external'],
+  ['a value that the bot can rotate', 'vault-only'],
+])(
+  'an app with %s that was deployed after the preview only counts once its own plan is confirmed',
+  async (_, location) => {
+    const { harness, todo } = open('token=vault-only');
+    harness.vault.put('shop/new', { later: canary }, { 'chatelaine-locations': `later=${location}` });
+    const { actions } = await harness.ask('secret leaked shop');
+    harness.cluster.add(externalSecret('shop/new', ['shop/new'], { syncsSince: clock.now() + 1000 }));
+    const question = await harness.ask(actions.find(({ confirms }) => confirms).command);
+    expect(shownText(question)).toContain('shop/new was deployed later');
+    expect(await todo()).toContain(path);
+    expect(await todo()).not.toContain('shop/new');
+    await harness.ask(question.actions.find(({ confirms }) => confirms).command);
+    expect(await todo()).toContain('shop/new');
+  },
+);

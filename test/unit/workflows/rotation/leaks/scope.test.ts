@@ -221,7 +221,7 @@ describe('the result', () => {
     const card = await harness.ask('secret leaked shop --confirm');
     expect(card.title).toContain('Replaced 2 leaked values in “shop” (1 unverified)');
     expect(wordsOf(card)).toContain('found no workload that uses Secret shop/zine');
-    expect(wordsOf(card)).toContain('The old versions of shop/web were deleted');
+    expect(wordsOf(card)).toContain('The old versions of kv/shop/web were deleted');
   });
 
   test('starts with the to-do list’s first item, a vendor’s token, and still names an unverified value', async () => {

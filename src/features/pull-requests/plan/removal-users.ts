@@ -105,6 +105,6 @@ function databaseNote(users: readonly DatabaseUserName[], { object, keys }: Remo
 
 /** cert-manager 1.x only deletes a Certificate's Secret with `--enable-certificate-owner-ref`, which is off by default. */
 function keptKeyNote({ object: { target, secret } }: Removed): Note {
-  const command = shell`kubectl delete secret -n ${target.namespace} ${secret} --ignore-not-found`;
+  const command = shell`kubectl delete secret ${secret} -n ${target.namespace}`;
   return `By default, cert-manager keeps the Secret ${secret}, so the private key stays in the cluster. To delete it once the Certificate is gone, run ${storedCommand(command)}`;
 }

@@ -432,7 +432,7 @@ describe('without a category', () => {
       'kubernetes/apps/media/site/app/certificate.yaml':
         'apiVersion: cert-manager.io/v1\nkind: Certificate\nmetadata:\n  name: site\nspec:\n  secretName: site-tls\n',
     });
-    const advice = /the private key stays.* kubectl delete secret -n media site-tls --ignore-not-found/;
+    const advice = /the private key stays.* kubectl delete secret site-tls -n media/;
     const preview = await harness.ask('secret remove media/site');
     expect(wordsOf(preview)).toMatch(advice);
     await harness.ask(preview.actions[0].command);

@@ -42,7 +42,7 @@ function homelabWithDates(now: number): VaultSeed {
 }
 
 /** Starts all the mocks. Unlike `--real`, this needs no server binaries. */
-export async function openStandInScene(options: ClustersOptions): Promise<Scene> {
+export async function openStandInScene(options: ClustersOptions): Promise<Scene & Pick<World, 'kubernetes'>> {
   const start = (options.clusters ?? 1) > 1 ? startClustersWorld : startWorld;
   const forDeployer = options.deployer === 'argocd' ? argoCdConfiguration : {};
   const garage = await startGarageStandIn();
@@ -75,6 +75,7 @@ export async function openStandInScene(options: ClustersOptions): Promise<Scene>
   const { slack, gitHost, config, env, remotes = [] } = world;
   return {
     slack,
+    kubernetes: world.kubernetes,
     git: standInHost(gitHost),
     config,
     env,

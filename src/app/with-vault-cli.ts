@@ -23,7 +23,9 @@ export function adaptCard(product: KnownProduct, { vault, ...card }: Card): Card
 }
 
 export function surfaceWithVaultCli(surface: OperationSurface, product: KnownProduct): OperationSurface {
+  const { replace } = surface;
   return {
+    replace: replace && ((place, card, ...rest) => replace(place, adaptCard(product, card), ...rest)),
     show: (place, card, ...rest) => surface.show(place, adaptCard(product, card), ...rest),
     update: (message, card, ...rest) => surface.update(message, adaptCard(product, card), ...rest),
     reply: (message, card, ...rest) => surface.reply(message, adaptCard(product, card), ...rest),

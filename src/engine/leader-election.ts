@@ -28,6 +28,16 @@ export interface ApiServerOutage {
   readonly isLeaderless: boolean;
 }
 
+/** A leader that stopped without giving up its Lease, before this pod first read it. */
+export interface Predecessor {
+  readonly owner: string;
+  /** The `ApiServerOutage.id` that it had, if it lost the API server. */
+  readonly outageId: string;
+  /** When it last renewed the Lease by its own clock, and when this pod took over, in milliseconds since 1970. */
+  readonly renewedAt: number;
+  readonly replacedAt: number;
+}
+
 const leaseName = 'leader';
 
 /**
@@ -51,6 +61,8 @@ export class Leadership {
   #failingSince = 0;
   #lastSeen: Lease | undefined;
   #wasLastLeader = false;
+  #firstVersion: string | undefined;
+  #predecessor: Predecessor | undefined;
 
   constructor(options: LeadershipOptions) {
     this.#options = options;
@@ -81,12 +93,15 @@ export class Leadership {
     return this.#lastSeen?.uid;
   }
 
+  predecessor(): Predecessor | undefined {
+    return this.#predecessor;
+  }
+
   outage(): ApiServerOutage | undefined {
     if (this.#failedAt <= this.#answeredAt) return undefined;
     const seen = this.#lastSeen;
     return {
-      // A follower can be cut off without a transition, so the hour tells such outages apart.
-      id: seen ? `${seen.owner} ${seen.transitions} ${seen.renewTime?.slice(0, 13)}` : this.#options.owner,
+      id: seen ? outageIdAfter(seen) : this.#options.owner,
       since: this.#failingSince,
       why: this.#failure,
       isLeaderless: this.role() === 'alone',
@@ -154,15 +169,25 @@ export class Leadership {
     const at = clock.monotonic();
     const current = await leases.get(leaseName, call);
     this.#lastSeen = current;
+    this.#firstVersion ??= current?.resourceVersion;
     if (current === undefined) {
       this.#setLease(await leases.create(this.#newLease(0), call), at);
     } else if (current.owner === owner) {
       await this.#renew(current, call);
     } else if (current.owner === '' || this.#unchangedMs(current) >= this.#durationOf(current)) {
       await this.#write(current, current.transitions + 1, call);
+      this.#notePredecessor(current);
     } else {
       this.#wasLastLeader = false;
     }
+  }
+
+  #notePredecessor(lease: Lease): void {
+    const { owner, resourceVersion, renewTime } = lease;
+    if (owner === '' || resourceVersion !== this.#firstVersion) return;
+    const replacedAt = this.#options.clock.now();
+    const renewedAt = Math.min(Date.parse(renewTime) || replacedAt, replacedAt);
+    this.#predecessor = { owner, outageId: outageIdAfter(lease), renewedAt, replacedAt };
   }
 
   /** A leader that has given up in the meantime takes the Lease again, which counts as a transition. */
@@ -225,6 +250,11 @@ export class Leadership {
       transitions,
     };
   }
+}
+
+/** A follower can be cut off without a transition, so the hour tells such outages apart. */
+function outageIdAfter({ owner, transitions, renewTime }: Lease): string {
+  return `${owner} ${transitions} ${renewTime?.slice(0, 13)}`;
 }
 
 /**

@@ -183,13 +183,16 @@ export class OperatorHealth {
     const refreshedAt = Date.parse(secret.refreshTime ?? '') || 0;
     const intervalMs =
       refreshedAt > 0 && refreshesOnSchedule(secret) ? parseDuration(secret.refreshInterval) : 0;
-    const schedule = {
-      refreshedAt,
-      dueAt: intervalMs > 0 ? refreshedAt + intervalMs : Number.POSITIVE_INFINITY,
-    };
+    const schedule = { refreshedAt, dueAt: intervalMs > 0 ? refreshedAt + intervalMs : firstDueAt(secret) };
     this.#schedules.set(secret, schedule);
     return schedule;
   }
+}
+
+/** An ExternalSecret without a status is due from its creation, which shows a controller that has never run. */
+function firstDueAt({ ready, refreshTime, syncsSince, hasSyncWindows }: SyncedSecret): number {
+  const isUntouched = ready.status === 'Unknown' && refreshTime === undefined && !hasSyncWindows;
+  return (isUntouched ? syncsSince : undefined) ?? Number.POSITIVE_INFINITY;
 }
 
 /** A failing ExternalSecret keeps its `refreshTime`, and is reported as failing. */

@@ -14,7 +14,6 @@ import { adaptCard } from '../with-vault-cli.ts';
 interface Context extends TaskContext {
   readonly alertmanagers: readonly Alertmanager[];
   readonly notices: Notices;
-  readonly owner: string;
   readonly productOf: KnownProduct;
 }
 

@@ -37,6 +37,8 @@ export function startWatch(options: WatchOptions): Watch {
   const isQuiet = (): boolean => quietHours !== undefined && isWithin(clock.now(), quietHours);
   const watching = options
     .tasks({
+      owner: options.owner,
+      predecessor: () => leadership.predecessor(),
       role,
       isQuiet,
       isLeader: () => role() === 'leader',

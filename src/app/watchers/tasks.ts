@@ -99,10 +99,10 @@ export function startConfiguredWatch(
     tasks(leading) {
       const context = { ...shared, ...leading };
       const ofFeatures = features.flatMap(({ tasks }) => tasks?.(context) ?? []);
-      const { owner, connections } = parts;
+      const { connections } = parts;
       return [
         ...ofFeatures,
-        ...sendToAlertmanagers({ ...context, owner, productOf: connections.productOf }, ofFeatures),
+        ...sendToAlertmanagers({ ...context, productOf: connections.productOf }, ofFeatures),
         ...scheduleLoops(context),
         ...channelTasks(context),
         ...erasureLoops(context),

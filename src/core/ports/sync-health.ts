@@ -188,7 +188,9 @@ export function syncAdvice(problem: SyncProblem): readonly Inline[] {
   }
   const stuck = 'The controller is likely stopped, stuck or overloaded.';
   if (problem.deployment === undefined)
-    return [`${stuck} Chatelaine can’t find its Deployment, so check its pods and their log.`];
+    return [
+      `${stuck} Chatelaine can’t find its Deployment, so check that External Secrets is installed, and then its pods and their log.`,
+    ];
   const { namespace, name, isScaledDown, isDeleted } = problem.deployment;
   if (isDeleted) return [`Its Deployment ${namespace}/${name} was deleted. Reinstall External Secrets.`];
   const deployment = shell`deployment/${name}${inClusterFlags(problem.cluster, namespace)}`;

@@ -126,6 +126,15 @@ export function isAccessFault(fault: Pick<VaultFault, 'cause'> | undefined): boo
   return isLoginFault(fault) || fault?.cause === 'policy-denied';
 }
 
+/** Whether the fault is about the bot's own token, policy or rate limit, which say nothing about External Secrets. */
+export function concernsOnlyBot(fault: Pick<VaultFault, 'cause'> | undefined): boolean {
+  return ['token-refused', 'policy-denied', 'rate-limited'].includes(fault?.cause ?? '');
+}
+
+/** Replaces the advice about a refused login while the API server is down. */
+export const loginNeedsApiServerAdvice =
+  'Vault needs the Kubernetes API server to check a login, and Chatelaine can’t use that server either. Repair it first: it gets an alert of its own.';
+
 /** The fix for a policy that doesn't match the shipped one. */
 export const writePolicyFix = [
   shell`bao policy write chatelaine manifests/vault/chatelaine.hcl`,

@@ -7,9 +7,11 @@
 
 import { locateName, noFocus } from '../../core/names/locate.ts';
 import type { ClusterName } from '../../core/names/names.ts';
+import type { SyncFailure } from '../../core/ports/secret-sync.ts';
 import { isStopped, type SyncProblem, storeGroupOf } from '../../core/ports/sync-health.ts';
+import { concernsOnlyBot } from '../../core/ports/vault-health.ts';
 import type { IncidentRules } from '../../workflows/health/incident.ts';
-import { findOpenIncident, type SealState } from '../../workflows/health/seal-state.ts';
+import { findOpenIncident, isResyncOutstanding, type SealState } from '../../workflows/health/seal-state.ts';
 import { clusterOfFailure, withQualifiedMembers, withUnreachableFailures } from './failure/clusters.ts';
 import { type FailureState, updateFailures } from './failure/incidents.ts';
 import type { ObservedFailures } from './failure/observe.ts';
@@ -36,11 +38,15 @@ export interface Chain {
   /** Whether a Vault may have lost data. Its alert then asks people to stop External Secrets. */
   readonly hasDataLoss: boolean;
   readonly sync: LinkIncidents;
-  /** By the mount's ID. `failing` is undefined while it is unknown. */
-  readonly mounts: ReadonlyMap<
-    string,
-    { readonly state: FailureState; readonly failing: ObservedFailures['failures'] | undefined }
-  >;
+  /** By the mount's ID. */
+  readonly mounts: ReadonlyMap<string, KnownFailures>;
+}
+
+/** `failing` and `seen` are undefined while they are unknown. */
+interface KnownFailures {
+  readonly state: FailureState;
+  readonly failing: ObservedFailures['failures'] | undefined;
+  readonly seen: ObservedFailures | undefined;
 }
 
 type LinkSample<Seen> = Sample<LinkIncidents, Seen, Sightings>;
@@ -54,18 +60,19 @@ type LinkDecision = Decision<LinkIncidents, Sightings>;
 function vaultOutage({ vaults }: Chain, name: string): 'login' | 'everything' | undefined {
   const vault = vaults.get(name);
   if (vault === undefined) return 'everything';
-  const { fault } = vault.state;
-  if (fault === undefined)
-    return vault.isFailing || isDownOrResyncing(vault.state) ? 'everything' : undefined;
-  // The bot's own token, policy and rate limit say nothing about External Secrets.
-  if (['token-refused', 'policy-denied', 'rate-limited'].includes(fault.cause)) return undefined;
-  return fault.cause === 'login-refused' ? 'login' : 'everything';
+  const { state, isFailing } = vault;
+  const { fault } = state;
+  if (fault?.cause === 'login-refused') return 'login';
+  const isDown = fault === undefined ? isFailing || lacksLeader(state) : !concernsOnlyBot(fault);
+  return isDown || isResyncing(state) ? 'everything' : undefined;
 }
 
-function isDownOrResyncing(state: SealState): boolean {
-  const { severity, resync } = findOpenIncident(state) ?? {};
-  const isResyncing = resync !== undefined && resync.endedAt === undefined;
-  return severity === 'emergency' || state.leaderlessSince !== undefined || isResyncing;
+function lacksLeader(state: SealState): boolean {
+  return findOpenIncident(state)?.severity === 'emergency' || state.leaderlessSince !== undefined;
+}
+
+function isResyncing(state: SealState): boolean {
+  return findOpenIncident(state)?.resync !== undefined && isResyncOutstanding(state);
 }
 
 export function decideSync(
@@ -102,20 +109,26 @@ export function decideFailures(
   rules: IncidentRules,
   chain: Chain,
 ): Decision<FailureState> {
-  const vault = chain.vaults.get(seen.vault);
-  const hasSealIncident =
-    vaultOutage(chain, seen.vault) !== undefined || (vault && findOpenIncident(vault.state)) !== undefined;
+  const outage = vaultOutage(chain, seen.vault);
+  // The status of an ExternalSecret can show the outage for a moment after the resync has retried it.
+  const hasSealIncident = outage !== undefined || at - resyncEndOf(chain, seen.vault) < rules.graceMs / 4;
+  const failures = seen.failures.map((each) =>
+    outage === 'login' && hasWorkingLogin(each, at) ? { ...each, bySeal: false } : each,
+  );
   // A store that has, or is about to get, an alert covers those of its failures that weren't reported first.
   const stores = new Set(
     [...unresolvedLinks(chain.sync).map(({ link }) => link.problem), ...seen.syncProblems].flatMap((each) =>
       each.code === 'store-not-ready' ? `${each.cluster} ${storeGroupOf(each.store)}` : [],
     ),
   );
-  const { own = [], covered = [] } = Object.groupBy(seen.failures, (each) => {
+  // Without the controller, nothing retries what an outage of Vault has left failing.
+  const stopped = seen.syncProblems.flatMap((each) =>
+    each.code === 'controller-down' ? [each.cluster] : [],
+  );
+  const { own = [], covered = [] } = Object.groupBy(failures, (each) => {
     const cluster = clusterOfFailure(each);
-    return stores.has(`${cluster} ${each.group}`) && !isReported(state, each.group, cluster)
-      ? 'covered'
-      : 'own';
+    const isExplained = stores.has(`${cluster} ${each.group}`) || (each.bySeal && stopped.includes(cluster));
+    return isExplained && !isReported(state, each.group, cluster) ? 'covered' : 'own';
   });
   const expected = [...seen.expected, ...covered];
   const found = {
@@ -129,6 +142,20 @@ export function decideFailures(
   };
   const before = withQualifiedMembers(state, seen.home);
   return { state: updateFailures(before, withUnreachableFailures(found, before, seen.unreachable), rules) };
+}
+
+/** In milliseconds since 1970, or 0 unless the open incident's resync has ended. */
+function resyncEndOf({ vaults }: Chain, name: string): number {
+  const state = vaults.get(name)?.state;
+  return Date.parse((state && findOpenIncident(state))?.resync?.endedAt ?? '') || 0;
+}
+
+/** External Secrets 0.20 validates a store every five minutes by default, with a login. */
+const storeValidationMs = 6 * 60_000;
+
+/** Whether the store has stayed Ready for so long that it can log in, although the bot can't. */
+function hasWorkingLogin({ hasReadyStore, since = '' }: SyncFailure, at: number): boolean {
+  return hasReadyStore === true && at - Date.parse(since) > storeValidationMs;
 }
 
 /** Whether an open incident reports failures for this reason in this cluster. */

@@ -1,19 +1,20 @@
 /** Adds the changes that an outage may have interrupted to its all-clear. */
 
+import { LRUCache } from 'lru-cache';
 import type { Call } from '../../core/async/call.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Action, Card } from '../../core/cards/card.ts';
 import type { Clock } from '../../core/clock.ts';
-import { locate, noFocus } from '../../core/names/locate.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { plural } from '../../core/text.ts';
 import type { MetadataCache } from '../../keys/catalog/metadata-cache.ts';
 import { findUnfinishedChanges } from '../../keys/catalog/unfinished-changes.ts';
-import type { SealIncident } from '../../workflows/health/seal-state.ts';
+import { hadEmergency, type SealIncident } from '../../workflows/health/seal-state.ts';
 import { showTodoAction } from './cards.ts';
 import { listNames } from './failure/incidents.ts';
 import type { LinkIncident } from './link/incidents.ts';
+import { affectsSecret } from './link/scope.ts';
 
 /** An outage that is over. Its times are in milliseconds since 1970. */
 interface PastOutage {
@@ -30,15 +31,10 @@ export interface ChangeSource {
   ) => Promise<{ readonly targets: readonly string[]; readonly isComplete: boolean }>;
 }
 
-export function pastSealOutage({
-  worst,
-  severity,
-  since,
-  calmSince,
-  resync,
-}: SealIncident): PastOutage | undefined {
+export function pastSealOutage(incident: SealIncident): PastOutage | undefined {
+  const { severity, since, calmSince, resync } = incident;
   const end = resync?.since ?? calmSince;
-  if (worst !== 'emergency' || severity === 'emergency' || end === undefined) return undefined;
+  if (!hadEmergency(incident) || severity === 'emergency' || end === undefined) return undefined;
   return { from: Date.parse(since), to: Date.parse(end), affects: () => true };
 }
 
@@ -48,18 +44,10 @@ export function pastLinkOutage({
   calmSince,
   unprovenSince,
 }: LinkIncident): PastOutage | undefined {
-  const { problem, otherStores, lastRefresh } = link;
+  const { problem, lastRefresh } = link;
   const end = calmSince ?? unprovenSince;
   if (end === undefined || problem.code === 'certificate-expiring') return undefined;
-  const affects = (secret: SyncedSecret): boolean => {
-    if (problem.code === 'unwatched') return true;
-    const { cluster, namespace } = locate(noFocus, secret);
-    if (cluster !== problem.cluster) return false;
-    if (problem.code !== 'store-not-ready') return true;
-    const { store } = problem;
-    const isNamed = secret.store.name === store.name && (store.namespace ?? namespace) === namespace;
-    return secret.store.kind === store.kind && (isNamed || otherStores !== undefined);
-  };
+  const affects = (secret: SyncedSecret): boolean => affectsSecret(link, secret);
   // A stuck controller is only noticed once a refresh is due.
   const stuckSince = problem.code === 'overdue' && lastRefresh ? lastRefresh : Number.POSITIVE_INFINITY;
   return { from: Math.min(Date.parse(since), stuckSince), to: Date.parse(end), affects };
@@ -86,27 +74,36 @@ export async function findInterruptedChanges(
   };
 }
 
+export class InterruptedChanges {
+  readonly #mounts: readonly ChangeSource[];
+  /** The outages in which a whole pass found nothing. A later pass that Vault doesn't answer doesn't take that back. */
+  readonly #checked = new LRUCache<string, true>({ max: 50 });
+
+  constructor(mounts: readonly ChangeSource[]) {
+    this.#mounts = mounts;
+  }
+
+  /** Undefined if there is nothing to add. */
+  async addTo(card: Card, outage: PastOutage | undefined, call: Call): Promise<Card | undefined> {
+    if (outage === undefined) return undefined;
+    const found = await Promise.all(this.#mounts.map((mount) => mount.interruptedBy(outage, call)));
+    const targets = [...new Set(found.flatMap((each) => each.targets))].toSorted();
+    const key = `${outage.from} ${outage.to}`;
+    const isComplete = found.every((each) => each.isComplete);
+    if (isComplete) this.#checked.set(key, targets.length === 0 || undefined);
+    return withChanges(card, targets, isComplete || this.#checked.has(key));
+  }
+}
+
 const maxButtons = 4;
 
-/**
- * Undefined if there is nothing to add. Each button shows the plan of a sync first, which then runs with the grants of
- * the user who pressed it.
- */
-export async function withInterruptedChanges(
-  card: Card,
-  outage: PastOutage | undefined,
-  mounts: readonly ChangeSource[],
-  call: Call,
-): Promise<Card | undefined> {
-  if (outage === undefined) return undefined;
-  const found = await Promise.all(mounts.map((mount) => mount.interruptedBy(outage, call)));
-  const targets = [...new Set(found.flatMap((each) => each.targets))].toSorted();
+/** Each button shows the plan of a sync first, which then runs with the grants of the user who pressed it. */
+function withChanges(card: Card, targets: readonly string[], isComplete: boolean): Card | undefined {
   const { state, lines = [], actions = [] } = card;
   const unchecked = [
     'Couldn’t check every secret for interrupted changes. To find them, run ',
     botCommand('secret todo'),
   ];
-  const isComplete = found.every((each) => each.isComplete);
   const checked = isComplete ? card : { ...card, lines: [...lines, unchecked] };
   if (targets.length === 0) return isComplete ? undefined : checked;
   const finish = (target: string): Action => ({

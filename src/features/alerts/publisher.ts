@@ -24,6 +24,8 @@ export interface PublishOptions<S extends Incidents> {
   readonly clock: Clock;
   /** Identifies an incident that several pods publish at once, each with its own number and times. */
   readonly sharedName?: (incident: S['incidents'][number]) => string;
+  /** This process, if the next leader should end the alerts that it posts but can't store. */
+  readonly unsavedBy?: string;
 }
 
 /** The cards of one kind of incident. */
@@ -44,6 +46,8 @@ export interface IncidentState<S> {
   update(by: (state: S) => S): void;
   /** Whether this pod is still the one that publishes. */
   isActive(): boolean;
+  /** Waits a moment for the current state to be stored. */
+  isSavedSoon(signal: AbortSignal): Promise<boolean>;
 }
 
 /** Long enough to wait for other posts and for Slack's rate limit. */
@@ -60,6 +64,9 @@ export class IncidentPublisher<S extends Incidents> {
   readonly #lastCards = new Map<number, string>();
   /** The incidents whose post Slack hasn't confirmed. Their message may exist, with an earlier card. */
   readonly #unconfirmed = new Set<number>();
+
+  /** The name of each post that had to go out before its incident was stored, by the incident's usual name. */
+  readonly #unsavedNames = new Map<string, string>();
 
   constructor(options: PublishOptions<S>, state: IncidentState<S>) {
     this.#options = options;
@@ -121,7 +128,20 @@ export class IncidentPublisher<S extends Incidents> {
     this.#state.update((state) => removeIncident(state, number));
   }
 
+  /** The next leader can't compute the usual name without the stored incident, but it knows this pod and the next number. */
+  async #chooseName(number: number, signal: AbortSignal): Promise<void> {
+    const { record, unsavedBy } = this.#options;
+    const incident = this.#find(number);
+    if (unsavedBy === undefined || incident === undefined || incident.messageRef !== undefined) return;
+    if (this.#unconfirmed.has(number) || (await this.#state.isSavedSoon(signal))) return;
+    const name = messageName(record, unsavedId(number, unsavedBy));
+    // Threat: a number is used again after a merge, and the new alert only edits an old message.
+    if (!this.#unsavedNames.values().some((each) => each === name))
+      this.#unsavedNames.set(this.#nameOf(incident), name);
+  }
+
   async #postOnce(number: number, signal: AbortSignal): Promise<void> {
+    await this.#chooseName(number, signal);
     const incident = this.#find(number);
     if (incident === undefined || incident.messageRef !== undefined) return;
     const at = this.#options.clock.now();
@@ -129,9 +149,8 @@ export class IncidentPublisher<S extends Incidents> {
     const { surface, place } = this.#options;
     const isRetry = this.#unconfirmed.has(number);
     this.#unconfirmed.add(number);
-    const messageRef = await this.#withTimeout(signal, (call) =>
-      surface.show(place, card, call, this.#nameOf(incident)),
-    );
+    const name = this.#unsavedNames.get(this.#nameOf(incident)) ?? this.#nameOf(incident);
+    const messageRef = await this.#withTimeout(signal, (call) => surface.show(place, card, call, name));
     this.#unconfirmed.delete(number);
     const current = this.#find(number);
     if (isDeepStrictEqual(current?.messageRef, messageRef)) return;
@@ -199,12 +218,20 @@ export class IncidentPublisher<S extends Incidents> {
    * leader can find the message even if its reference wasn't saved.
    */
   #nameOf(incident: S['incidents'][number]): string {
-    const { name, instance } = this.#options.record;
     const id = this.#options.sharedName?.(incident) ?? `${incident.number} ${incident.since}`;
-    return `${instance === undefined ? name : `${name}-${instance}`} ${id}`;
+    return messageName(this.#options.record, id);
   }
 
   #find(number: number): S['incidents'][number] | undefined {
     return this.#state.get().incidents.find((incident) => incident.number === number);
   }
+}
+
+export function messageName({ name, instance }: PublishOptions<Incidents>['record'], id: string): string {
+  return `${instance === undefined ? name : `${name}-${instance}`} ${id}`;
+}
+
+/** Identifies the message of an incident that the process `owner` posted before it could store it. */
+export function unsavedId(number: number, owner: string): string {
+  return `${number} unsaved by ${owner}`;
 }

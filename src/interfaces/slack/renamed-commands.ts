@@ -4,7 +4,10 @@ import type { OperationSurface } from '../../core/ports/surface.ts';
 import type { NotifyPerson } from './messages/notify-person.ts';
 
 export function surfaceWithNames(surface: OperationSurface, names: CommandNames): OperationSurface {
+  const { replace } = surface;
   return {
+    replace:
+      replace && ((place, card, ...rest) => replace(place, renameCommandsInCard(card, names), ...rest)),
     show: (place, card, ...rest) => surface.show(place, renameCommandsInCard(card, names), ...rest),
     update: (message, card, ...rest) => surface.update(message, renameCommandsInCard(card, names), ...rest),
     reply: (message, card, ...rest) => surface.reply(message, renameCommandsInCard(card, names), ...rest),

@@ -16,6 +16,7 @@ import {
   faultAdvice,
   hiddenSealAdvice,
   logAdvice,
+  loginNeedsApiServerAdvice,
   mismatchAdvice,
   noLeaderAdvice,
 } from '../../core/ports/vault-health.ts';
@@ -46,6 +47,8 @@ export interface AdviceOptions {
   readonly addresses: Addresses;
   /** The commands that stop External Secrets. */
   readonly stopCommands?: readonly Text[] | undefined;
+  /** Set if an outage of the API server explains a refused login. */
+  readonly lacksApiServer?: boolean;
 }
 
 /** Says who has to do what first, with the exact command. */
@@ -58,8 +61,12 @@ export function instructions(
   const names = people.flatMap((person): Inline[] => [{ person }, ' ']);
   if (fault !== undefined) {
     const address = addresses.get(replicas.find(({ state }) => state === 'active')?.name ?? '');
+    const advice =
+      options.lacksApiServer === true && fault.cause === 'login-refused'
+        ? [loginNeedsApiServerAdvice]
+        : faultAdvice(fault, address === undefined ? undefined : { address });
     return [
-      [...names, ...faultAdvice(fault, address === undefined ? undefined : { address })],
+      [...names, ...advice],
       ...(replicas.some(needsUnsealKeys) ? instructions(replicas, [], { addresses }) : []),
     ];
   }

@@ -59,7 +59,10 @@ export type FailedResync = z.infer<typeof FailedResync>;
 export const Resync = z.strictObject({
   /** When Vault became available again. */
   since: timestamp,
-  /** The ExternalSecrets that failed during the outage. `total` may exceed the number of stored names. */
+  /**
+   * The ExternalSecrets that failed during the outage. `total` may exceed the number of stored names. Once the resync has
+   * ended, these are instead the failing ones that it leaves to other alerts, and doesn't count.
+   */
   names: z.array(z.string().max(320)).max(resyncStorageLimits.names),
   total: z.int().min(0),
   live: z.int().min(0),
@@ -74,8 +77,9 @@ export type Resync = z.infer<typeof Resync>;
 
 export const SealIncident = z.strictObject({
   ...incidentFields,
-  /** `warning`: Vault works, but a node is down. `emergency`: no node is active. */
+  /** `warning`: Vault works, but a node is down. `emergency`: no node is active, or the bot's requests fail. */
   severity: z.enum(['warning', 'emergency']),
+  /** `emergency` once Vault has served nobody. A fault that may only lock out the bot doesn't count. */
   worst: z.enum(['warning', 'emergency']),
   /** True if the incident began before monitoring did, so its start time is unknown. */
   found: z.boolean().optional(),
@@ -126,7 +130,17 @@ export function isUnstable({ relapses = 0, endedAt }: SealIncident): boolean {
 /** Whether Vault is down, or was and the ExternalSecrets haven't been resynced yet. */
 export function isResyncOutstanding(state: SealState): boolean {
   const open = findOpenIncident(state);
-  return open?.worst === 'emergency' && open.resync?.endedAt === undefined;
+  return open !== undefined && mayHaveVictims(open) && open.resync?.endedAt === undefined;
+}
+
+/** Whether Vault may have failed External Secrets at some point. */
+function mayHaveVictims({ worst, hadFault }: SealIncident): boolean {
+  return worst === 'emergency' || hadFault === true;
+}
+
+/** Whether the bot couldn't use Vault at some point. The first emergency of an incident always has a mention. */
+export function hadEmergency({ worst, mentionedAt }: SealIncident): boolean {
+  return worst === 'emergency' || mentionedAt !== undefined;
 }
 
 export type ReplicaState = ObservedReplica['state'];
@@ -161,8 +175,9 @@ export type UnsealableReplica = Pick<
 const maxFaultDelayMs = 5 * 60_000;
 
 /** Returns the time from which a failing ExternalSecret or store may be an effect of the incident. */
-export function earliestEffectOf({ found, worst, hadFault, since }: SealIncident): number {
+export function earliestEffectOf(incident: SealIncident): number {
+  const { found, hadFault, since } = incident;
   // If the outage began before monitoring did, it may have caused any of the failures.
-  if (found === true && worst === 'emergency') return 0;
+  if (found === true && mayHaveVictims(incident)) return 0;
   return Date.parse(since) - (hadFault === true ? maxFaultDelayMs : 0);
 }

@@ -1,4 +1,4 @@
-/** The playground's own scene, watched by two bot pods with the default alert settings, in simulated time. */
+/** The playground's own scene, watched by bot pods with the default alert settings, in simulated time. */
 
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
@@ -32,6 +32,18 @@ export interface WatchedPlayground extends Scene {
   home(): Promise<readonly string[]>;
   /** The alerts in their current state, except those that the bot posted at its start. */
   alerts(): readonly Alert[];
+  /** Stops the pods, which get no chance to store anything, or to give up the leadership. */
+  killBots(): Promise<void>;
+  /** Doesn't wait until the pods are ready. */
+  startBots(): Promise<void>;
+  /** Makes External Secrets read these from Vault now, as it does at their refresh interval. */
+  refresh(...names: readonly string[]): void;
+}
+
+interface WatchedOptions extends ClustersOptions {
+  readonly isMealieBroken?: boolean;
+  /** Default: 2. */
+  readonly pods?: number;
 }
 
 /** In the playground, home/mealie lacks a key on purpose. */
@@ -43,7 +55,7 @@ export const passSeconds = (seconds: number): Promise<void> => pause(seconds * 1
 
 /** Only one playground can run at a time. */
 export async function inWatchedPlayground(
-  { isMealieBroken = false, ...options }: ClustersOptions & { readonly isMealieBroken?: boolean },
+  { isMealieBroken = false, pods = 2, ...options }: WatchedOptions,
   play: (playground: WatchedPlayground) => Promise<void>,
 ): Promise<void> {
   await using stack = new AsyncDisposableStack();
@@ -61,11 +73,14 @@ export async function inWatchedPlayground(
     await scene.close();
   });
   const world = { ...scene, configuration: parse(readFileSync(scene.config, 'utf8')) } as unknown as World;
-  for (const _ of ['leader', 'follower']) {
-    bots.push(await startReplicaOf(world, { clock: systemClock, configuration: { web: undefined } }));
-    // Real pods don't poll at the same moment.
-    await passSeconds(1.3);
-  }
+  const startBots = async (): Promise<void> => {
+    while (bots.length < pods) {
+      bots.push(await startReplicaOf(world, { clock: systemClock, configuration: { web: undefined } }));
+      // Real pods don't poll at the same moment.
+      await passSeconds(1.3);
+    }
+  };
+  await startBots();
   const posted = (): readonly Entry[] =>
     slack.conversation(people.admin, channels.platform).filter(({ fromApp }) => fromApp);
   await until('the bots are ready', () => bots.every((bot) => bot.problems().length === 0));
@@ -78,6 +93,21 @@ export async function inWatchedPlayground(
   });
   await play({
     ...scene,
+    startBots,
+    async killBots() {
+      const { faults } = world.kubernetes;
+      const wasDown = faults.down;
+      faults.down = true;
+      await Promise.all(bots.splice(0).map((bot) => bot.close()));
+      faults.down = wasDown;
+    },
+    refresh(...names) {
+      for (const name of names) {
+        const object = world.kubernetes.object('ExternalSecret', ...name.split('/'));
+        const annotations = { ...object.metadata.annotations, refreshed: `${Date.now()}` };
+        world.kubernetes.put({ ...object, metadata: { ...object.metadata, annotations } });
+      }
+    },
     turn: async (id, on) => withId(scene.switches, id).set(on),
     act: async (panel, row, action) =>
       withId(withId(withId(scene.panels, panel).rows(), row).actions ?? [], action).run(),

@@ -7,6 +7,8 @@ import { type SharedMonitorOptions, withClusterTiming } from '../monitor-options
 import { apiServerCard } from './cards.ts';
 import { type ApiServerObservation, type ApiServerState, updateApiServer } from './incidents.ts';
 
+export const apiServerRecord = { name: 'api-server', empty: { last: 0, incidents: [] } };
+
 /**
  * Nothing can be stored or elected during this outage, so every pod runs the monitor, and keeps its state in memory. The
  * pods name their posts alike, so Slack shows each only once.
@@ -20,7 +22,7 @@ export function monitorApiServer(
     subject: 'API server',
     alertname: 'ChatelaineApiServer',
     runsAlone: true,
-    record: { name: 'api-server', empty: { last: 0, incidents: [] } },
+    record: apiServerRecord,
     sharedName: ({ id }) => id,
     async observe(_, { incidents }) {
       const isBack = !options.apiServerOutage() && incidents.some(({ calmSince }) => !calmSince);

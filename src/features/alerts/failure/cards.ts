@@ -36,7 +36,7 @@ function openCard(incident: FailureIncident): Card {
   return {
     state: noSecret ? 'failure' : 'warning',
     title: `${total === 1 && first !== undefined ? first.name : count(total, 'ExternalSecret')} can’t be synced`,
-    lines: [repairLine(incident), ...warnings, ['Failing since ', { time: since }, `. ${impact}`]],
+    lines: [...repairLines(incident), ...warnings, ['Failing since ', { time: since }, `. ${impact}`]],
     actions: [
       ...actions,
       ...(first === undefined
@@ -52,8 +52,16 @@ function openCard(incident: FailureIncident): Card {
   };
 }
 
-/** Says what is wrong and how to fix it. */
-function repairLine(incident: FailureIncident): Text {
+/** Says what is wrong and how to fix it. Since External Secrets 2.14, a missing value and a denied read look alike. */
+function repairLines(incident: FailureIncident): readonly Text[] {
+  const { members, beyond, fix } = incident;
+  const missing = missingValueLine(incident);
+  if (missing === undefined) return [causeLine(incident)];
+  const hasOthers = members.length + beyond > 1 && fix !== undefined;
+  return hasOthers ? [missing, formatMarkup(`The others may have another cause. ${fix}.`)] : [missing];
+}
+
+function missingValueLine(incident: FailureIncident): Text | undefined {
   const { description, members } = incident;
   const missing = missingKeysOf(incident);
   const [first] = members;
@@ -67,7 +75,7 @@ function repairLine(incident: FailureIncident): Text {
     return formatMarkup(
       `${capitalise(description)}. Chatelaine can’t tell which keys ${first.name} needs, so name any that Vault lacks.`,
     );
-  return causeLine(incident);
+  return undefined;
 }
 
 function causeLine({ description, fix, members, beyond, wayBack }: FailureIncident): Text {

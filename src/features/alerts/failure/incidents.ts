@@ -90,8 +90,8 @@ export interface FailureObservation {
   /** Those that lack keys, and are known to come from Git. */
   readonly fromGit?: readonly string[];
   /**
-   * Whether an incident about a sealed or unreachable Vault is open. Sync failures that Vault causes are then left to
-   * that incident, which syncs them again after the unseal.
+   * Whether Vault is down, or its resync is running. Sync failures that Vault may have caused are then left to its
+   * incident.
    */
   readonly hasSealIncident: boolean;
 }
@@ -107,10 +107,10 @@ export function updateFailures(
     ({ group }) => group.slice(0, 300),
   );
   const incidents = before.incidents.map((incident) => {
-    if (incident.endedAt !== undefined || isHiddenBySeal(incident, seen)) return incident;
+    if (incident.endedAt !== undefined) return incident;
     const current = groups.get(incident.group) ?? [];
     groups.delete(incident.group);
-    return updateOpen(incident, current, seen, rules);
+    return isHiddenBySeal(incident, seen) ? incident : updateOpen(incident, current, seen, rules);
   });
   const free = failureStorageLimits.incidents - incidents.length;
   const opened = [...groups.values()]

@@ -3,7 +3,7 @@
 import { dayMs } from '../../../core/time.ts';
 import { duplicateCard } from '../cards.ts';
 import { decideCertificates, decideSync } from '../decide.ts';
-import { type ChangeSource, pastLinkOutage, withInterruptedChanges } from '../interrupted.ts';
+import { type ChangeSource, InterruptedChanges, pastLinkOutage } from '../interrupted.ts';
 import { Monitor, type MonitorOptions } from '../monitor.ts';
 import { type SharedMonitorOptions, withClusterTiming } from '../monitor-options.ts';
 import type { MonitoredVault } from '../seal/alert.ts';
@@ -54,9 +54,10 @@ export function monitorCertificates(
 }
 
 function linkOptions(options: SharedMonitorOptions, mounts: readonly ChangeSource[] = []) {
+  const interrupted = new InterruptedChanges(mounts);
   const cards: MonitorOptions<LinkIncidents, unknown>['cards'] = {
     incident: (_, incident) => linkCard(incident, options.rules.graceMs),
-    complete: (card, incident, call) => withInterruptedChanges(card, pastLinkOutage(incident), mounts, call),
+    complete: (card, incident, call) => interrupted.addTo(card, pastLinkOutage(incident), call),
     duplicate: (incident) => duplicateCard(incident, linkAction(incident)),
   };
   // The API server can wait 30 seconds for a webhook.

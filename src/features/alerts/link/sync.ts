@@ -1,8 +1,7 @@
 /** Judges which parts of External Secrets and which stores are broken, and which work again. */
 
-import { locate, noFocus } from '../../../core/names/locate.ts';
 import { type ClusterName, formatObjectName } from '../../../core/names/names.ts';
-import type { StoreName, SyncFailure } from '../../../core/ports/secret-sync.ts';
+import type { SyncFailure } from '../../../core/ports/secret-sync.ts';
 import {
   isAboutWebhook,
   joinOutages,
@@ -15,6 +14,7 @@ import {
 import { clusterOfFailure } from '../failure/clusters.ts';
 import type { BrokenLink, LinkIncident, LinkObservation, LinkVerdict } from './incidents.ts';
 import { incidentPartOf, largestOutage, type ObservedSync } from './observe.ts';
+import { affectsStore } from './scope.ts';
 
 interface JudgedMount extends ObservedSync {
   readonly isVaultDown: boolean;
@@ -95,6 +95,9 @@ function judgeController(
   if (problem.code === 'overdue' && health.some(({ isBehind }) => isBehind)) return 'unknown';
   if (health.some(({ lastRefresh }) => lastRefresh > before)) return 'working';
   if (mounts.some(({ isVaultDown }) => isVaultDown)) return 'unknown';
+  // A pod that starts after the deletion has never seen the Deployment, and so finds no problem.
+  const isDeleted = problem.code === 'controller-down' && problem.deployment.isDeleted === true;
+  if (isDeleted && !health.some(({ hasController }) => hasController)) return 'unknown';
   return health.some(({ expectsRefresh, hasController }) => expectsRefresh || !hasController)
     ? 'unproven'
     : 'working';
@@ -102,26 +105,13 @@ function judgeController(
 
 function judgeStore(problem: StoreProblem, mounts: readonly JudgedMount[], isLate: boolean): LinkVerdict {
   const group = storeGroupOf(problem.store);
-  const store = mounts.flatMap(({ stores }) => stores).find((each) => isSameStore(each, problem));
+  const store = mounts.flatMap(({ stores }) => stores).find((each) => affectsStore({ problem }, each));
   // A store that is still not Ready is no outage once nothing uses it.
   if (store === undefined || store.ready.status === 'False') return 'removed';
   if (store.ready.status !== 'True') return 'unknown';
   const isOfStore = (each: SyncFailure): boolean =>
     each.group === group && clusterOfFailure(each) === problem.cluster;
   return !isLate && mounts.some(({ failing }) => failing?.some(isOfStore) ?? true) ? 'unproven' : 'working';
-}
-
-function isSameStore(
-  { kind, name, namespace, cluster }: StoreName,
-  { store, cluster: wanted }: StoreProblem,
-): boolean {
-  const place = namespace === undefined ? { cluster, namespace } : locate(noFocus, { namespace });
-  return (
-    kind === store.kind &&
-    name === store.name &&
-    place.namespace === store.namespace &&
-    place.cluster === wanted
-  );
 }
 
 function linkOf(part: string, outages: readonly SyncOutage[], mounts: readonly JudgedMount[]): BrokenLink {

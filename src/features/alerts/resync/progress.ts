@@ -6,6 +6,7 @@ import {
   isUnstable,
   Resync,
   resyncStorageLimits,
+  type SealIncident,
   SealState,
 } from '../../../workflows/health/seal-state.ts';
 import { describeResyncResult } from './wording.ts';
@@ -18,8 +19,7 @@ export function applyResync(state: SealState, number: number, resync: Resync): S
   return updateIncident(state, number, (incident) => {
     if (incident.resync?.since !== resync.since || incident.resync.endedAt !== undefined) return incident;
     const next = { ...incident, resync };
-    const isQuiet = isNothingToResync(resync) && incident.worst === 'warning';
-    if (resync.endedAt === undefined || isQuiet) return next;
+    if (resync.endedAt === undefined || !hasNews(incident, resync)) return next;
     return addRateLimitedEntry(next, {
       at: resync.endedAt,
       title: describeResyncResult(resync),
@@ -29,29 +29,56 @@ export function applyResync(state: SealState, number: number, resync: Resync): S
   });
 }
 
-/** Counts the ExternalSecrets that the resync left failing, and that have recovered since. The last one gets a reply. */
-export function applyRecoveries(
-  state: SealState,
-  number: number,
-  isFailing: (name: string) => boolean,
-  at: string,
-): SealState {
+/** That nothing needed a resync is only worth saying after an outage, and would mislead while others fail. */
+export function hasNews({ worst }: SealIncident, resync: Resync): boolean {
+  return !isNothingToResync(resync) || (worst === 'emergency' && resync.names.length === 0);
+}
+
+/** What still fails after a resync has ended. */
+export interface Leftovers {
+  /** The names of the ExternalSecrets that only this incident explains. */
+  readonly victims: readonly string[];
+  /** The names of those that have an alert or a cause of their own. */
+  readonly others: readonly string[];
+  readonly hasFailedStores: boolean;
+}
+
+/**
+ * Follows what the resync left failing, until it has recovered or has an alert of its own. If all of it recovers, the
+ * thread gets a reply.
+ */
+export function applyLeftovers(state: SealState, number: number, seen: Leftovers, at: string): SealState {
   return updateIncident(state, number, (incident) => {
     const { resync: before } = incident;
-    const failed = before?.failed.filter(({ name }) => isFailing(name)) ?? [];
-    if (before?.endedAt === undefined || failed.length === before.failed.length) return incident;
-    const resync = {
-      ...before,
-      failed,
-      live: before.live + before.failed.length - failed.length,
-      endedAt: at,
-    };
+    if (before?.endedAt === undefined || isFullyResynced(before)) return incident;
+    const resync = withLeftovers(before, seen, at);
+    if (!isFullyResynced(resync) || resync.total < before.total) return { ...incident, resync };
     const colour = isUnstable(incident) ? 'warning' : 'success';
     const entry = { at, title: describeResyncResult(resync), state: colour, mention: false } as const;
-    return isFullyResynced(resync)
+    return hasNews(incident, resync)
       ? addRateLimitedEntry({ ...incident, resync }, entry)
       : { ...incident, resync };
   });
+}
+
+function withLeftovers({ stores, ...before }: Resync, seen: Leftovers, at: string): Resync {
+  const { victims, others, hasFailedStores } = seen;
+  const failed = before.failed.filter(({ name }) => victims.includes(name));
+  const handedOver = before.failed.filter(({ name }) => others.includes(name)).length;
+  const recovered = before.failed.length - failed.length - handedOver;
+  // Only the first few are stored by name. The others only count as recovered if nothing new fails.
+  const isRestOver = victims.length === 0;
+  const hasNewOthers = others.some((name) => !before.names.includes(name));
+  const live = isRestOver && !hasNewOthers ? before.total - handedOver : before.live + recovered;
+  return {
+    ...before,
+    failed,
+    live,
+    total: isRestOver ? live : before.total - handedOver,
+    names: others.slice(0, resyncStorageLimits.names),
+    ...(hasFailedStores && stores !== undefined && { stores }),
+    ...(live > before.live && { endedAt: at }),
+  };
 }
 
 export interface ResyncObservation {
@@ -59,6 +86,8 @@ export interface ResyncObservation {
   readonly failing: readonly string[];
   /** The names of the ExternalSecrets that were deleted. */
   readonly gone?: readonly string[];
+  /** The names of those that fail for a cause of their own, and so aren't counted. */
+  readonly others?: readonly string[];
   readonly failed: readonly FailedResync[];
   readonly stores?: string;
   /** When the resync finished, in ISO 8601. */
@@ -71,14 +100,15 @@ export interface ResyncObservation {
  */
 export function updateResync(
   before: Resync,
-  { failing, gone = [], failed, stores, endedAt }: ResyncObservation,
+  { failing, gone = [], others = [], failed, stores, endedAt }: ResyncObservation,
 ): Resync {
-  const existing = before.names.filter((name) => !gone.includes(name));
+  const uncounted = new Set([...gone, ...others]);
+  const existing = before.names.filter((name) => !uncounted.has(name));
   const names = [...new Set([...existing, ...failing])];
   const total = Math.max(before.total - (before.names.length - existing.length), names.length);
   return {
     since: before.since,
-    names: endedAt === undefined ? names.slice(0, resyncStorageLimits.names) : [],
+    names: (endedAt === undefined ? names : others).slice(0, resyncStorageLimits.names),
     total,
     live: total - failing.length,
     failed: failed

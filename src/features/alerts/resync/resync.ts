@@ -24,11 +24,13 @@ import {
   type SealState,
 } from '../../../workflows/health/seal-state.ts';
 import { IncidentStore } from '../incident-store.ts';
-import { applyRecoveries, applyResync, updateResync } from './progress.ts';
+import type { OwnCauses } from './own-causes.ts';
+import { applyLeftovers, applyResync, isFullyResynced, updateResync } from './progress.ts';
 
 export interface ResyncOptions {
   readonly cluster: Pick<Cluster, 'health'>;
   readonly secretSync: ResyncPort;
+  readonly ownCauses: () => OwnCauses;
   readonly clock: Clock;
   readonly log: Log;
   readonly pollMs: number;
@@ -72,7 +74,7 @@ export class ResyncLoop {
     while (!signal.aborted) {
       const seen = this.#incidents.state;
       this.#noteFailures(seen);
-      this.#noteRecoveries(seen);
+      this.#noteLeftovers(seen);
       const task = this.#nextTask();
       if (task === undefined) await this.#incidents.waitForChange(seen, this.#options.pollMs, signal);
       else await this.#resync(task, signal);
@@ -80,23 +82,26 @@ export class ResyncLoop {
   }
 
   #noteFailures(state: SealState): void {
-    const { cluster, secretSync } = this.#options;
+    const { cluster } = this.#options;
     const open = findOpenIncident(state);
     if (open === undefined || !isResyncOutstanding(state)) this.#failed.clear();
     else if (cluster.health().ready)
-      for (const secret of failingSince(earliestEffectOf(open), secretSync.externalSecrets()))
+      for (const secret of findFailing(this.#options, earliestEffectOf(open)).victims)
         this.#failed.add(formatObjectName(secret));
   }
 
-  #noteRecoveries(state: SealState): void {
-    const { cluster, secretSync, clock } = this.#options;
+  #noteLeftovers(state: SealState): void {
+    const { cluster, clock } = this.#options;
     const open = findOpenIncident(state);
-    if (!open?.resync?.failed.length || !this.#incidents.isLeader() || !isFullyVisible(cluster)) return;
-    const failing = secretSync.externalSecrets().filter(({ ready }) => ready.status !== 'True');
-    const names = new Set(failing.map(formatObjectName));
-    this.#incidents.update((current) =>
-      applyRecoveries(current, open.number, (name) => names.has(name), isoTime(clock.now())),
-    );
+    if (open?.resync?.endedAt === undefined || isFullyResynced(open.resync)) return;
+    if (!this.#incidents.isLeader() || !isFullyVisible(cluster)) return;
+    const { victims, others } = findFailing(this.#options, earliestEffectOf(open));
+    const seen = {
+      victims: victims.map(formatObjectName),
+      others: others.map(formatObjectName),
+      hasFailedStores: findFailedStores(this.#options, earliestEffectOf(open)).length > 0,
+    };
+    this.#incidents.update((current) => applyLeftovers(current, open.number, seen, isoTime(clock.now())));
   }
 
   #nextTask(): ResyncTask | undefined {
@@ -170,6 +175,8 @@ export class ResyncRun {
   readonly #task: ResyncTask;
   readonly #started: number;
   readonly #verified = new Set<string>();
+  /** The failing ExternalSecrets that aren't counted, and have had their one retry. */
+  readonly #retried = new Set<string>();
   readonly #reasons = new Map<string, string>();
   /** Why stores could not be revalidated. */
   readonly #storeErrors = new Map<string, string>();
@@ -197,10 +204,9 @@ export class ResyncRun {
       await this.#syncAll(failing, stores, { round, signal });
       signal.throwIfAborted();
       const open = this.#failedSecrets();
-      if (this.#isFinished(open, round)) {
-        await this.#retryEarlierFailures(signal);
-        return this.#end(open);
-      }
+      const isFinished = this.#isFinished(open, round);
+      if (isFinished || stores.length === 0) await this.#retryOthers(signal);
+      if (isFinished) return this.#end(open);
       this.#show(open);
       const pause = open.length > 0 ? this.#timings.pauseMs : this.#timings.pauseMs / 4;
       await this.#options.clock.sleep(pause, signal);
@@ -208,18 +214,22 @@ export class ResyncRun {
   }
 
   /**
-   * An ExternalSecret that failed before the outage reports the outage instead of its own error until it is retried. It
+   * An ExternalSecret with a cause of its own reports the outage instead of its own error until it is retried. It
    * isn't expected to recover, so it isn't counted.
    */
-  async #retryEarlierFailures(signal: AbortSignal): Promise<void> {
+  async #retryOthers(signal: AbortSignal): Promise<void> {
     const { secretSync, log } = this.#options;
+    const due = new Set(this.#otherNames()).difference(this.#retried);
+    if (due.size === 0) return;
+    for (const name of due) this.#retried.add(name);
     const stores = secretSync.stores('any-mount').filter(({ ready }) => ready.status === 'False');
     await attempt({ signal }, () =>
       this.#withTimeout(signal, async (call) => {
         const syncCall = permitted(exemptPermit('resync'), call);
         for (const { namespace, name, bySeal } of await secretSync.failures(call)) {
-          const secret = bySeal ? secretSync.externalSecret({ namespace, name }) : undefined;
-          if (secret === undefined || isSince(this.#task.failedSince, secret.ready.since)) continue;
+          const secret = secretSync.externalSecret({ namespace, name });
+          if (secret === undefined || !due.has(formatObjectName(secret))) continue;
+          if (!bySeal && !isSince(this.#task.failedSince, secret.ready.since)) continue;
           if (reasonNotToSync(secret, stores) === undefined)
             await secretSync.forceSync({ namespace, name }, this.#mark(0), syncCall);
         }
@@ -237,16 +247,19 @@ export class ResyncRun {
     return stores.length === 0 && round >= maxRounds && passed >= this.#timings.settleMs;
   }
 
-  /** Stores that stopped being Ready after the incident began. */
   #failedStores(): readonly Store[] {
-    return failingSince(this.#task.failedSince, this.#options.secretSync.stores('any-mount'));
+    return findFailedStores(this.#options, this.#task.failedSince);
   }
 
-  /** ExternalSecrets that have failed since the incident began, and aren't verified yet. */
+  /** The victims of the outage that aren't verified yet. */
   #failedSecrets(): readonly SyncedSecret[] {
-    return failingSince(this.#task.failedSince, this.#options.secretSync.externalSecrets()).filter(
+    return findFailing(this.#options, this.#task.failedSince).victims.filter(
       (secret) => !this.#verified.has(formatObjectName(secret)),
     );
+  }
+
+  #otherNames(): readonly string[] {
+    return findFailing(this.#options, this.#task.failedSince).others.map(formatObjectName);
   }
 
   /** Triggers revalidation of the failed stores, waits briefly, and returns those that still aren't Ready. */
@@ -279,17 +292,22 @@ export class ResyncRun {
     const limit = pLimit(maxConcurrentSyncs);
     // Syncs that are requested with the same `Call` share one check of Vault's standbys. Each request has the HTTP
     // client's timeout.
-    const roundCall = permitted(exemptPermit('resync'), this.#callWith(signal));
     const done = new AbortController();
-    const showing = this.#showProgress(AbortSignal.any([signal, done.signal]));
-    await Promise.all(
+    const roundCall = permitted(
+      exemptPermit('resync'),
+      this.#callWith(AbortSignal.any([signal, done.signal])),
+    );
+    const syncing = Promise.all(
       failing.map(async (secret) => {
         const why = reasonNotToSync(secret, stores);
         if (why !== undefined) this.#reasons.set(formatObjectName(secret), why);
         else await limit(() => this.#syncSecret(secret, round, roundCall));
       }),
-    ).finally(() => done.abort(new Error('done')));
-    await showing;
+    );
+    // A sync that fails again changes no status, so the round doesn't wait for those that turn out to have another cause.
+    await Promise.race([syncing, this.#showUntilNoneIsLeft(roundCall.signal)]).finally(() =>
+      done.abort(new Error('done')),
+    );
   }
 
   async #syncSecret(
@@ -314,11 +332,13 @@ export class ResyncRun {
     });
   }
 
-  async #showProgress(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      await this.#options.clock.sleep(updateIntervalMs, signal).catch(() => undefined);
-      if (!signal.aborted) this.#show(this.#failedSecrets());
-    }
+  async #showUntilNoneIsLeft(signal: AbortSignal): Promise<void> {
+    let open: readonly SyncedSecret[];
+    do {
+      await this.#options.clock.sleep(updateIntervalMs, signal);
+      open = this.#failedSecrets();
+      this.#show(open);
+    } while (open.length > 0);
   }
 
   #show(open: readonly SyncedSecret[], endedAt?: string): void {
@@ -331,6 +351,7 @@ export class ResyncRun {
     this.#progress = updateResync(this.#progress, {
       failing,
       gone: this.#deletedNames(),
+      others: this.#otherNames(),
       failed,
       ...(stores.length === 0 ? {} : { stores: stores.join(', ') }),
       ...(endedAt === undefined ? {} : { endedAt }),
@@ -378,8 +399,27 @@ export class ResyncRun {
   }
 }
 
-function failingSince<T extends Store | SyncedSecret>(start: number, objects: readonly T[]): readonly T[] {
-  return objects.filter(({ ready }) => ready.status === 'False' && isSince(start, ready.since));
+/** A victim has failed since `start`, and has no cause of its own. */
+function findFailing(
+  { secretSync, ownCauses }: ResyncOptions,
+  start: number,
+): Record<'victims' | 'others', readonly SyncedSecret[]> {
+  const { explainsSecret } = ownCauses();
+  const { victims = [], others = [] } = Object.groupBy(
+    secretSync.externalSecrets().filter(({ ready }) => ready.status === 'False'),
+    (each) => (isSince(start, each.ready.since) && !explainsSecret(each) ? 'victims' : 'others'),
+  );
+  return { victims, others };
+}
+
+/** The stores that stopped being Ready after `start`, and have no alert of their own. */
+function findFailedStores({ secretSync, ownCauses }: ResyncOptions, start: number): readonly Store[] {
+  const { explainsStore } = ownCauses();
+  return secretSync
+    .stores('any-mount')
+    .filter(
+      (each) => each.ready.status === 'False' && isSince(start, each.ready.since) && !explainsStore(each),
+    );
 }
 
 function isSince(start: number, time: string | undefined): boolean {

@@ -3,6 +3,7 @@
 import { count, plural } from '../../../core/text.ts';
 import { describeDuration } from '../../../core/time.ts';
 import { Resync } from '../../../workflows/health/seal-state.ts';
+import { listNames } from '../failure/incidents.ts';
 
 /** Lists the stores and ExternalSecrets that still fail, with reasons. */
 export function stillFailingLines({ total, live, failed, stores }: Resync): readonly string[] {
@@ -19,6 +20,13 @@ export function describeResyncResult({ total, live, since, endedAt = since }: Re
   const after = `${describeDuration(Date.parse(endedAt) - Date.parse(since))} of Vault’s return`;
   if (total === 0) return 'No ExternalSecrets needed a resync';
   return `${live} of ${count(total, 'ExternalSecret')} recovered within ${after}`;
+}
+
+/** It is in the past tense, because the message isn't updated when these recover. */
+export function reportedSeparatelyLines({ names, endedAt }: Resync): readonly string[] {
+  if (endedAt === undefined || names.length === 0) return [];
+  const [was, is] = [plural(names.length, 'was', 'were'), plural(names.length, 'is', 'are')];
+  return [`${listNames(names)} ${was} still failing afterwards, and ${is} reported separately.`];
 }
 
 export function describeResyncProgress({ total, live, stores }: Resync): string {

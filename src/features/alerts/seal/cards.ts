@@ -3,12 +3,13 @@
 import { botCommand } from '../../../core/cards/bot-command.ts';
 import type { Action, Card, Inline, Text } from '../../../core/cards/card.ts';
 import type { Actor } from '../../../core/names/names.ts';
-import { isAccessFault } from '../../../core/ports/vault-health.ts';
+import { concernsOnlyBot, isAccessFault } from '../../../core/ports/vault-health.ts';
 import { count, listInProse, plural } from '../../../core/text.ts';
 import { describeDuration } from '../../../core/time.ts';
 import type { Entry } from '../../../workflows/health/incident.ts';
 import { type AdviceOptions, instructions, lastCheckLines } from '../../../workflows/health/instructions.ts';
 import {
+  hadEmergency,
   isUnstable,
   isWorking,
   needsUnsealKeys,
@@ -32,10 +33,11 @@ import {
   timelineCard,
   vaultStatusAction,
 } from '../cards.ts';
-import { isFullyResynced, isNothingToResync } from '../resync/progress.ts';
+import { hasNews, isFullyResynced, isNothingToResync } from '../resync/progress.ts';
 import {
   describeResyncProgress,
   describeResyncResult,
+  reportedSeparatelyLines,
   stillFailingLines,
   stillFailingTitle,
 } from '../resync/wording.ts';
@@ -56,17 +58,22 @@ export interface SealCardOptions extends AdviceOptions {
 export function sealCard(state: SealState, incident: SealIncident, options: SealCardOptions): Card {
   const isOver = incident.endedAt !== undefined || incident.calmSince !== undefined;
   const card = isOver
-    ? withUnreachable(recoveredCard(incident, options), options)
+    ? withUnreachable(recoveredCard(incident, options), incident, options)
     : openCard(state, incident, options);
   return { ...card, details: [...(card.details ?? []), ...lateLine(incident)] };
 }
 
-function withUnreachable(card: Card, { unreachable = [] }: SealCardOptions): Card {
+/** Nothing updates the message once the incident has ended, so it must not go on asking for attention. */
+function doubtfulState({ endedAt }: SealIncident): Card['state'] {
+  return endedAt === undefined ? 'warning' : 'info';
+}
+
+function withUnreachable(card: Card, incident: SealIncident, { unreachable = [] }: SealCardOptions): Card {
   if (unreachable.length === 0) return card;
   const line = `Couldn’t check or resync the ExternalSecrets in ${listInProse(unreachable)}, which Chatelaine can’t reach. External Secrets will retry on its own.`;
   return {
     ...card,
-    state: card.state === 'success' ? 'warning' : card.state,
+    state: card.state === 'success' ? doubtfulState(incident) : card.state,
     lines: [...(card.lines ?? []), line],
   };
 }
@@ -87,10 +94,7 @@ function openCard(state: SealState, incident: SealIncident, options: SealCardOpt
   const { lines, details } = arrangeAdvice(state, incident, advice);
   return {
     ...headingOf(state, isDown),
-    lines: [
-      ...lines,
-      ...(resync === undefined || isNothingToResync(resync) ? [] : [describeResyncProgress(resync)]),
-    ],
+    lines: [...lines, ...(resync === undefined || isNothingToResync(resync) ? [] : resyncLines(incident))],
     actions: [
       ...(replicas.some(needsUnsealKeys) ? [unsealGuideAction] : []),
       ...(replicas.every(({ state }) => state === 'uninitialised') ? [restoreAction] : []),
@@ -100,7 +104,7 @@ function openCard(state: SealState, incident: SealIncident, options: SealCardOpt
       ...details,
       ...lastCheckLines(fault),
       ...replicas.map((replica) => `${describeReplica(replica)}.`),
-      ...(isDown ? dueLines(due) : []),
+      ...(isDown && !concernsOnlyBot(fault) ? dueLines(due) : []),
       `Incident ${number}.`,
       ...suppressedLine(changes, suppressed),
     ],
@@ -132,10 +136,12 @@ function headingOf(state: SealState, isDown: boolean): Pick<Card, 'state' | 'tit
   return { state: 'warning', title: describeProblem(state) || 'Vault is electing a new leader' };
 }
 
-function describeConsequences(state: SealState, { since, severity, due }: SealIncident): Text {
+function describeConsequences(state: SealState, incident: SealIncident): Text {
+  const { since, severity } = incident;
   if (severity === 'warning')
     return ['The problem began ', { time: problemStart(state, since) }, `. ${describeRedundancy(state)}`];
   const { replicas, fault, leaderlessSince = since } = state;
+  const due = concernsOnlyBot(fault) ? undefined : incident.due;
   return [
     fault === undefined ? 'The outage began ' : 'The first check failed ',
     { time: fault?.since ?? leaderlessSince },
@@ -193,6 +199,9 @@ function dueLines(due: SecretsDue | undefined): readonly string[] {
   ];
 }
 
+/** The outage began before this pod monitored Vault, so another may have posted an alert that it couldn't store. */
+const coversEarlierLine = 'This also ends any earlier alert about this outage.';
+
 /**
  * Builds the card for a Vault that is healthy again, including any ExternalSecrets that failed during the outage and
  * haven't recovered.
@@ -200,7 +209,11 @@ function dueLines(due: SecretsDue | undefined): readonly string[] {
 function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
   const { resync } = incident;
   const details = recoveryDetails(incident, options);
-  const lines = [describeRecovery(incident), ...resyncLines(incident)];
+  const lines = [
+    describeRecovery(incident),
+    ...resyncLines(incident),
+    ...(incident.found ? [coversEarlierLine] : []),
+  ];
   const recovered = { title: 'Vault has recovered', lines, actions: [vaultStatusAction], details };
   if (isUnstable(incident)) {
     const line = `It keeps going down, so the all-clear will come once it has stayed up for ${describeDuration(options.stableMs)}.`;
@@ -214,7 +227,7 @@ function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
   if (resync === undefined) return { ...recovered, state: 'success' };
   if (resync.endedAt === undefined && incident.endedAt !== undefined) {
     return {
-      state: 'warning',
+      state: doubtfulState(incident),
       title: 'Vault has recovered, but the resync didn’t finish',
       lines: ['Some ExternalSecrets may still be failing.', describeRecovery(incident)],
       actions: [listFailingAction, vaultStatusAction],
@@ -223,10 +236,9 @@ function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
   }
   if (isFullyResynced(resync)) return { ...recovered, state: 'success' };
   if (resync.endedAt === undefined) return { ...recovered, state: 'waiting' };
-  // Nothing updates this message once the incident has ended, so it must not go on asking for attention.
   const hasEnded = incident.endedAt !== undefined;
   return {
-    state: hasEnded ? 'info' : 'warning',
+    state: doubtfulState(incident),
     title: hasEnded
       ? 'Vault has recovered, but not everything synced again at once'
       : `Vault has recovered, but ${stillFailingTitle(resync)}`,
@@ -240,11 +252,16 @@ function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
   };
 }
 
-function describeRecovery({ worst, since, calmSince = since, endedAt }: SealIncident): string {
-  const impact =
-    worst === 'emergency'
-      ? 'Vault was temporarily unavailable'
-      : 'Vault kept serving secrets, apart from a possible brief pause to elect a leader';
+function describePastImpact(incident: SealIncident): string {
+  if (incident.worst === 'emergency') return 'Vault was temporarily unavailable';
+  return hadEmergency(incident)
+    ? 'Vault stayed up, but refused Chatelaine for a while'
+    : 'Vault kept serving secrets, apart from a possible brief pause to elect a leader';
+}
+
+function describeRecovery(incident: SealIncident): string {
+  const { since, calmSince = since, endedAt } = incident;
+  const impact = describePastImpact(incident);
   if (endedAt === undefined) return `${impact}.`;
   const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
   return `${impact}. Recovery took ${took}.`;
@@ -262,9 +279,12 @@ function recoveryDetails(
 }
 
 /** Describes the progress or result of the resync. */
-function resyncLines({ resync, worst }: SealIncident): readonly Text[] {
-  if (resync === undefined || (worst === 'warning' && isNothingToResync(resync))) return [];
-  return [resync.endedAt === undefined ? describeResyncProgress(resync) : `${describeResyncResult(resync)}.`];
+function resyncLines(incident: SealIncident): readonly Text[] {
+  const { resync } = incident;
+  if (resync === undefined) return [];
+  const summary =
+    resync.endedAt === undefined ? describeResyncProgress(resync) : `${describeResyncResult(resync)}.`;
+  return [...(hasNews(incident, resync) ? [summary] : []), ...reportedSeparatelyLines(resync)];
 }
 
 /** The resync has just tried a sync, so another one would fail too. */

@@ -3,7 +3,7 @@
 import { waitAtMost } from '../../../core/async/promises.ts';
 import type { Clock } from '../../../core/clock.ts';
 import type { Vault, VaultFault } from '../../../core/ports/vault.ts';
-import { isLoginFault } from '../../../core/ports/vault-health.ts';
+import { isAccessFault, isLoginFault } from '../../../core/ports/vault-health.ts';
 import { isoTime } from '../../../workflows/health/incident.ts';
 import type { SealState } from '../../../workflows/health/seal-state.ts';
 import type { Leading } from '../../tasks.ts';
@@ -46,7 +46,8 @@ export class VaultEvidence {
   #failingSince: string | undefined;
   /** How long checks have failed while Vault had a leader, and when the last of them began. */
   #failed: { readonly ms: number; readonly at?: number } = { ms: 0 };
-  #lastCause: { readonly cause: VaultFault['cause']; readonly at: number } | undefined;
+  #lastCause: (CheckStart & { readonly cause: VaultFault['cause'] }) | undefined;
+  #lacksApiServer = false;
   #pending: Promise<void> | undefined;
   #maxAgeMs: number | undefined;
   /** Changes when Vault loses its leader, so that the result of an earlier check is dropped. */
@@ -60,6 +61,11 @@ export class VaultEvidence {
   /** Whether the last check failed, even if that isn't reported yet. */
   isFailing(): boolean {
     return this.#failingSince !== undefined;
+  }
+
+  /** Whether the last check's login was refused while the API server, which Vault needs for it, was down. */
+  lacksApiServer(): boolean {
+    return this.#lacksApiServer;
   }
 
   /** Makes the next check distrust older evidence, because another client seems to have trouble with Vault. */
@@ -116,7 +122,7 @@ export class VaultEvidence {
     this.#maxAgeMs = undefined;
     const fault = await vault
       .fault({ signal, requestId: 'health' }, maxAgeMs)
-      .then((found) => (this.#isCausedByApiServer(found, isReported) ? undefined : found))
+      .then((found) => this.#withoutApiServer(found, isReported))
       .catch(() => 'unknown' as const);
     this.#failedLeaders = typeof fault === 'object' ? this.#withFailedLeader(fault, term, began) : undefined;
     if (term !== this.#term) return;
@@ -124,9 +130,11 @@ export class VaultEvidence {
     else [this.#evidence, this.#failingSince] = [fault ?? 'working', undefined];
   }
 
-  /** Vault can't review a login without the API server, which has its own alert. An alert about the login needs proof to end. */
-  #isCausedByApiServer(fault: VaultFault | undefined, isReported: boolean): boolean {
-    return !isReported && fault?.cause === 'login-refused' && this.#options.apiServerOutage?.() !== undefined;
+  /** Vault can't review a login without the API server, which has its own alert. An open emergency needs proof to end. */
+  #withoutApiServer(fault: VaultFault | undefined, isReported: boolean): VaultFault | undefined {
+    this.#lacksApiServer =
+      fault?.cause === 'login-refused' && this.#options.apiServerOutage?.() !== undefined;
+    return this.#lacksApiServer && !isReported ? undefined : fault;
   }
 
   #countFailure(now: number): void {
@@ -137,11 +145,12 @@ export class VaultEvidence {
   #noteFailure(fault: VaultFault, began: CheckStart, isReported: boolean): void {
     this.#countFailure(began.at);
     this.#failingSince ??= began.time;
-    if (this.#lastCause?.cause !== fault.cause) this.#lastCause = { cause: fault.cause, at: began.at };
+    if (this.#lastCause?.cause !== fault.cause) this.#lastCause = { ...began, cause: fault.cause };
     // A check that overlaps the recovery sees one request fail and the next succeed, which looks like another cause.
-    const isNewCause = typeof this.#evidence === 'object' && this.#evidence.cause !== fault.cause;
-    if (isNewCause && began.at - this.#lastCause.at < this.#options.confirmMs) return;
-    const hasLasted = this.#failed.ms >= this.#confirmMs(fault, isReported);
+    const known = typeof this.#evidence === 'object' ? this.#evidence : fault;
+    if (known.cause !== fault.cause && began.at - this.#lastCause.at < this.#options.confirmMs) return;
+    if (isAccessFault(known) !== isAccessFault(fault)) this.#failingSince = this.#lastCause.time;
+    const hasLasted = this.#lacksApiServer || this.#failed.ms >= this.#confirmMs(fault, isReported);
     this.#evidence = hasLasted ? confirmed(fault, this.#failingSince) : 'unknown';
   }
 }

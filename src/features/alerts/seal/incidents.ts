@@ -4,7 +4,7 @@
  */
 
 import type { Replica } from '../../../core/ports/vault.ts';
-import { describeFault, isAccessFault } from '../../../core/ports/vault-health.ts';
+import { concernsOnlyBot, describeFault, isAccessFault } from '../../../core/ports/vault-health.ts';
 import { describeAge } from '../../../core/time.ts';
 import {
   addEntry,
@@ -129,9 +129,10 @@ function observeVault(before: SealState, observation: Observation): SealState {
     return { ...rest, replicas, leaderlessSince: earliest(leaderlessSince, at) };
   const { evidence = 'working' } = observation;
   if (evidence === 'working') return { ...rest, replicas };
-  const fault =
-    evidence === 'unknown' ? known : { ...evidence, since: earliest(known?.since, evidence.since) };
-  return { ...rest, replicas, ...(fault && { fault }) };
+  if (evidence === 'unknown') return { ...rest, replicas, ...(known && { fault: known }) };
+  const isSameOutage = isAccessFault(known) === isAccessFault(evidence);
+  const since = earliest(isSameOutage ? known?.since : undefined, evidence.since);
+  return { ...rest, replicas, fault: { ...evidence, since } };
 }
 
 function observeReplica({ replicas }: SealState, replica: Replica, at: string): ObservedReplica {
@@ -197,6 +198,11 @@ function severityOf(
   return allWork && isHealthy(before) ? undefined : 'warning';
 }
 
+function worstOf(before: Severity, { fault }: SealState, severity: Severity): Severity {
+  const servesNobody = severity === 'emergency' && !isAccessFault(fault) && !concernsOnlyBot(fault);
+  return servesNobody ? 'emergency' : before;
+}
+
 function isHealthy(state: SealState): boolean {
   const open = findOpenIncident(state);
   return state.leaderlessSince === undefined && (open === undefined || open.calmSince !== undefined);
@@ -213,7 +219,7 @@ function startIncident(
   const incident: SealIncident = {
     ...newIncident(state.last + 1, Date.parse(state.fault?.since ?? since)),
     severity,
-    worst: severity,
+    worst: worstOf('warning', state, severity),
     reminders: 0,
     remindAt: isoTime(at + reminderDelayMs(0)),
     ...(severity === 'emergency' ? { mentionedAt: isoTime(at) } : {}),
@@ -269,7 +275,7 @@ function updateOngoing(transition: Transition, severity: Severity): SealIncident
   const incident: SealIncident = {
     ...open,
     severity,
-    worst: severity === 'emergency' ? severity : open.worst,
+    worst: worstOf(open.worst, state, severity),
     ...(state.fault?.cause === 'login-refused' && { hadFault: true }),
     ...(isRelapse(open, severity) && { relapses: (open.relapses ?? 0) + 1 }),
   };
@@ -320,6 +326,8 @@ const minMentionIntervalMs = 30 * 60_000;
 function shouldMention(transition: Transition, severity: Severity): boolean {
   if (isNewLastingOutage(transition, severity) || isRelapse(transition.open, severity)) return true;
   const { open, before, state, at } = transition;
+  // Vault serves nobody for the first time. That happens once in an incident, so it needs no limit.
+  if (worstOf(open.worst, state, severity) !== open.worst) return true;
   const wasServing =
     open.severity !== 'emergency' || (isAccessFault(before.fault) && !isAccessFault(state.fault));
   if (severity !== 'emergency' || !wasServing) return false;

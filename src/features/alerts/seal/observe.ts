@@ -15,6 +15,7 @@ import {
   type SecretsDue,
 } from '../../../workflows/health/seal-state.ts';
 import { ShortRestarts } from '../restart/observe.ts';
+import type { OwnCauses } from '../resync/own-causes.ts';
 import { CutOffStandbys } from './cut-off.ts';
 import { debounceReplicas, emptyPollHistory } from './debounce.ts';
 import { type EvidenceOptions, type ServiceEvidence, VaultEvidence } from './evidence.ts';
@@ -24,6 +25,7 @@ export interface VaultSources {
   readonly vault: Pick<Vault, 'replicas' | 'fault'>;
   readonly cluster: Pick<Cluster, 'health'>;
   readonly secretSync: Pick<SecretSync, 'externalSecrets'>;
+  readonly ownCauses: () => OwnCauses;
   readonly clock: Clock;
   readonly pollMs: number;
   /** How long an ExternalSecret must fail before it is reported. Vault's requests get a quarter of that. */
@@ -130,9 +132,12 @@ export class VaultObserver {
     if (!cluster.health().ready) return {};
     this.#lastDue = { incident: open.number, at };
     const secrets = secretSync.externalSecrets();
-    const failing = secrets.filter(
-      ({ ready }) => ready.status === 'False' && Date.parse(ready.since ?? '') >= earliestEffectOf(open),
-    ).length;
+    const { explainsSecret } = this.#options.ownCauses();
+    const failing = secrets
+      .filter(
+        ({ ready }) => ready.status === 'False' && Date.parse(ready.since ?? '') >= earliestEffectOf(open),
+      )
+      .filter((each) => !explainsSecret(each)).length;
     return { due: { ...nextRefreshes(secrets, clock.now()), ...(failing > 0 && { failing }) } };
   }
 }

@@ -117,26 +117,33 @@ export function createCardSurface(options: {
       return posted;
     });
   };
-  return {
-    async show(target, card, call, name) {
-      try {
-        const place = parseTarget(SlackReplyTarget, target);
-        const { isOutdated, ...shown } = await post(place, card, call, name);
-        const key = editKey(shown);
-        // The message already existed and shows an earlier card. Wait for the edit if the card may be final, because the
-        // caller closes its journal once this resolves.
-        if (isOutdated && card.state === 'working') queue.update(key, card, { reopen: true });
-        else if (isOutdated)
-          await waitForEdit(queue.replace(key, card, { isStillWanted: () => !call.signal.aborted }), call);
-        return shown;
-      } catch (error) {
-        if (error instanceof ChatelaineError) throw error;
-        throw describeSlackFailure(
-          error,
-          'posting the message in Slack',
-          'The operation continues without progress updates.',
-        );
-      }
+  const show = async (...[target, card, call, name]: Parameters<CardSurface['show']>) => {
+    try {
+      const place = parseTarget(SlackReplyTarget, target);
+      const { isOutdated, ...shown } = await post(place, card, call, name);
+      const key = editKey(shown);
+      // The message already existed and shows an earlier card. Wait for the edit if the card may be final, because the
+      // caller closes its journal once this resolves.
+      if (isOutdated && card.state === 'working') queue.update(key, card, { reopen: true });
+      else if (isOutdated)
+        await waitForEdit(queue.replace(key, card, { isStillWanted: () => !call.signal.aborted }), call);
+      return { shown, isOutdated };
+    } catch (error) {
+      if (error instanceof ChatelaineError) throw error;
+      throw describeSlackFailure(
+        error,
+        'posting the message in Slack',
+        'The operation continues without progress updates.',
+      );
+    }
+  };
+  const surface: CardSurface = {
+    show: async (...args) => (await show(...args)).shown,
+    // The bot may not read a channel's history, so only a post can tell whether its name is known.
+    async replace(target, card, call, { name, orPost }) {
+      const { shown, isOutdated } = await show(target, card, call, name);
+      if (!isOutdated && !orPost) await surface.remove(shown, call);
+      return isOutdated;
     },
     async update(shown, card, change, call) {
       const key = editKey(parseTarget(SlackMessageRef, shown));
@@ -167,6 +174,7 @@ export function createCardSurface(options: {
     drained: () => queue.drained(),
     pending: () => queue.size,
   };
+  return surface;
 }
 
 /**

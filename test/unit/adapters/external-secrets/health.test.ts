@@ -58,6 +58,19 @@ describe('a refresh', () => {
     expect(problemsAt(62)).toEqual(['overdue']);
   });
 
+  test('is overdue if no controller has ever looked at the ExternalSecret', () => {
+    const { index, problemsAt } = cluster();
+    const ready = { status: 'Unknown', reason: '', message: '' };
+    index.put({
+      ...secretSummary('media/web', { spec: data('web#key') }),
+      ready,
+      refreshTime: undefined,
+      syncsSince: start,
+    });
+    expect(problemsAt(1)).toEqual([]);
+    expect(problemsAt(2)).toEqual(['overdue']);
+  });
+
   test('may wait 15 minutes behind others', () => {
     const { refreshed, problemsAt } = cluster();
     refreshed('media/web', 0);

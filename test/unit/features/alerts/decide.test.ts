@@ -25,6 +25,11 @@ const vaults = {
   'not polled yet': undefined,
   'without a leader': { state: { leaderlessSince: since } },
   'failing, but not reported yet': { isFailing: true },
+  'with a sealed standby': { state: { incidents: [{ severity: 'warning', worst: 'warning' }] } },
+  resyncing: { state: { incidents: [{ severity: 'warning', worst: 'emergency', resync: {} }] } },
+  resynced: {
+    state: { incidents: [{ severity: 'warning', worst: 'emergency', resync: { endedAt: since } }] },
+  },
   'refusing logins': { state: { fault: { cause: 'login-refused' } } },
   'refusing the bot’s token': { state: { fault: { cause: 'token-refused' } } },
 };
@@ -45,6 +50,9 @@ function syncCheck(problems, lastRefresh = 0) {
 test.each([
   ['healthy', 'kubernetes', ['store']],
   ['healthy', undefined, ['ExternalSecret']],
+  ['with a sealed standby', undefined, ['ExternalSecret']],
+  ['resyncing', undefined, []],
+  ['resynced', undefined, ['ExternalSecret']],
   ['not polled yet', 'token', []],
   ['without a leader', 'token', []],
   ['without a leader', undefined, []],
@@ -64,6 +72,32 @@ test.each([
     ExternalSecret: decideFailures({ ...sample, seen: failures }, rules, chainWith(vault)),
   };
   expect(Object.keys(opened).filter((link) => opened[link].state.incidents.length > 0)).toEqual(expected);
+});
+
+test.each([
+  [5, 0],
+  [7, 1],
+])(
+  'while the bot can’t log in, a failure whose store stays Ready for %i minutes opens %i incidents',
+  (minutes, incidents) => {
+    const failures = [
+      { ...failure, hasReadyStore: true, since: new Date(at - minutes * 60_000).toISOString() },
+    ];
+    const seen = { vault: 'main', failures, expected: [], syncProblems: [], unreachable: [] };
+    const { state } = decideFailures({ state: none, at, seen }, { graceMs: 0 }, chainWith('refusing logins'));
+    expect(state.incidents).toHaveLength(incidents);
+  },
+);
+
+test('the alert about a deleted controller stays open for a pod that has never seen it', () => {
+  const deleted = { code: 'controller-down', deployment: { ...web, isScaledDown: true, isDeleted: true } };
+  const { state } = [[deleted], []].reduce(
+    (before, problems) =>
+      decideSync({ ...before, seen: syncCheck(problems), at }, { graceMs: 0 }, chainWith('healthy')),
+    { state: none },
+  );
+  expect(state.incidents).toHaveLength(1);
+  expect(state.incidents[0].unprovenSince).toBeUndefined();
 });
 
 test.each([

@@ -1,9 +1,6 @@
 import { expect, test } from 'vitest';
 import { plainText } from '../../../../src/core/cards/card.ts';
-import {
-  findInterruptedChanges,
-  withInterruptedChanges,
-} from '../../../../src/features/alerts/interrupted.ts';
+import { findInterruptedChanges, InterruptedChanges } from '../../../../src/features/alerts/interrupted.ts';
 import { MetadataCache } from '../../../../src/keys/catalog/metadata-cache.ts';
 import { externalSecret } from '../../../support/fake-cluster.ts';
 import { FakeLeases } from '../../../support/fake-leases.ts';
@@ -12,18 +9,30 @@ import { recordsIn } from '../../../support/records.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'r-1' };
 
+const allClear = { state: 'success', title: 'Vault has recovered' };
+const pastOutage = { from: 0, to: 1, affects: () => true };
+
 test.each([[[]], [['media/app']]])(
   'an incomplete lookup that found %j says so above the details',
   async (targets) => {
-    const { lines = [] } = await withInterruptedChanges(
-      { state: 'success', title: 'Vault has recovered' },
-      { from: 0, to: 1, affects: () => true },
-      [{ interruptedBy: async () => ({ targets, isComplete: false }) }],
-      call,
-    );
+    const changes = new InterruptedChanges([{ interruptedBy: async () => ({ targets, isComplete: false }) }]);
+    const { lines = [] } = await changes.addTo(allClear, pastOutage, call);
     expect(plainText(lines.at(-1) ?? '')).toContain('Couldn’t check every secret');
   },
 );
+
+test.each([
+  [[], false],
+  [['media/app'], true],
+])('after a complete lookup that found %j, an incomplete one adds a doubt: %s', async (targets, doubts) => {
+  const lookups = [
+    { targets, isComplete: true },
+    { targets: [], isComplete: false },
+  ];
+  const changes = new InterruptedChanges([{ interruptedBy: async () => lookups.shift() }]);
+  await changes.addTo(allClear, pastOutage, call);
+  expect((await changes.addTo(allClear, pastOutage, call)) !== undefined).toBe(doubts);
+});
 
 /** The bot has written version 2 ten seconds before an outage of ten seconds. */
 function changeBeforeOutage(action: string) {

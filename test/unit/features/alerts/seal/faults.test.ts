@@ -74,14 +74,31 @@ test('a Vault that fails requests after its unseal stays in one incident, whose 
   expect(findOpenIncident(state)?.resync).toBeUndefined();
 });
 
-test('a seal mentions the key holders, although the bot’s login was already broken', () => {
+describe.each(['login-refused', 'token-refused', 'policy-denied', 'rate-limited'])('after %s', (cause) => {
+  const lockedOut = { ...failing, cause };
+  const later = { ...failing, since: new Date(start + 50_000).toISOString() };
+  const flaps = Array.from({ length: 12 }, (_, index): Poll => [index, index % 2 ? 'ASE' : 'ASS', lockedOut]);
+  const mentions = (state: SealState) => state.incidents[0].entries.filter(({ mention }) => mention);
+
+  test.each<[string, Poll[]]>([
+    ['a seal', [flaps[0], [60, 'EEE']]],
+    ['failing requests in a muted thread', [...flaps, [60, 'ASS', later]]],
+    [
+      'a loop',
+      [flaps[0], [60, 'EEE'], [70, 'ASS', lockedOut], [80, 'EEE'], [90, 'ASS', lockedOut], [99, 'EEE']],
+    ],
+  ])('the key holders are mentioned once more for %s', (_, polls) => {
+    expect(mentions(after(polls))).toHaveLength(1);
+  });
+});
+
+test('an outage doesn’t take its start from an earlier fault of the bot’s policy', () => {
+  const since = new Date(start + 50_000).toISOString();
   const state = after([
-    [0, 'ASS', { ...failing, cause: 'login-refused' }],
-    [3_600, 'EEE'],
+    [0, 'ASS', { ...failing, cause: 'policy-denied' }],
+    [60, 'ASS', { ...failing, since }],
   ]);
-  expect(state.incidents[0]?.entries).toMatchObject([
-    { title: 'Vault is sealed and can’t serve secrets', mention: true },
-  ]);
+  expect(state.fault?.since).toBe(since);
 });
 
 describe('with auto-unseal', () => {

@@ -260,9 +260,9 @@ describe('the incident message', () => {
     expect(JSON.stringify(details)).toMatch(/just restored.*Running apps keep/);
   });
 
-  test('is not green if the incident ends before its resync does', () => {
+  test('is neither green nor orange if the incident ends before its resync does', () => {
     const state = updateSeals(inMidst, { at: start + 60 * minute, replicas: three('ASS') }, { stableMs });
-    expect(shown(state, 60)).toContain('▲ Vault has recovered, but the resync didn’t finish');
+    expect(shown(state, 60)).toContain('· Vault has recovered, but the resync didn’t finish');
   });
 
   test('refers to the message that continues the incident', async () => {

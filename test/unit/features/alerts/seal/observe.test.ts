@@ -24,6 +24,7 @@ async function incidentsAfter(polls: readonly string[]) {
     return nodes.split('').map((each, index) => ({ name: `vault-${index}`, address: '', ...answers[each] }));
   };
   const observer = new VaultObserver({
+    ownCauses: () => ({ explainsSecret: () => false }),
     vault: { replicas, fault: async () => undefined },
     cluster,
     secretSync: cluster,
@@ -66,6 +67,7 @@ test('an incident begins with the silence, so that the resync covers what failed
 
 test('a pod that doesn’t know the paths in use yet has no evidence that a policy was repaired', async () => {
   const observer = new VaultObserver({
+    ownCauses: () => ({ explainsSecret: () => false }),
     vault: {
       replicas: async () => [{ name: 'vault-0', address: '', state: 'active' }],
       fault: async () => undefined,

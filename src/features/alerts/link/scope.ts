@@ -1,0 +1,31 @@
+/** Says which stores and ExternalSecrets a broken link affects. */
+
+import { locate, noFocus } from '../../../core/names/locate.ts';
+import type { StoreName, SyncedSecret } from '../../../core/ports/secret-sync.ts';
+import type { BrokenLink } from './incidents.ts';
+
+export function affectsSecret(link: BrokenLink, secret: SyncedSecret): boolean {
+  const { kind, name } = secret.store;
+  const { cluster } = locate(noFocus, secret);
+  return affectsStore(link, {
+    kind,
+    name,
+    cluster,
+    ...(kind === 'SecretStore' && { namespace: secret.namespace }),
+  });
+}
+
+/** An alert about several SecretStores only names one, so it counts for all of its cluster. */
+export function affectsStore(
+  { problem, otherStores }: Pick<BrokenLink, 'problem' | 'otherStores'>,
+  store: StoreName,
+): boolean {
+  if (problem.code === 'certificate-expiring') return false;
+  if (problem.code === 'unwatched') return true;
+  const { kind, name, namespace, cluster } = store;
+  const place = namespace === undefined ? { cluster, namespace } : locate(noFocus, { namespace });
+  if (place.cluster !== problem.cluster) return false;
+  if (problem.code !== 'store-not-ready') return true;
+  const isNamed = name === problem.store.name && place.namespace === problem.store.namespace;
+  return kind === problem.store.kind && (isNamed || otherStores !== undefined);
+}

@@ -76,6 +76,12 @@ const rows: Readonly<Record<WorkKind, readonly Row[]>> = {
   ],
   overdue: [['A rotation is due.', 'The key changes.']],
   paused: [['An undo paused a schedule.', 'You set the policy again.']],
+  'schedule-unanswered': [
+    [
+      'The schedule skips a key, because a generated value [may not work](scheduled-rotation.md#keys-that-need-an-answer).',
+      'You accept that risk, or turn the schedule into a reminder.',
+    ],
+  ],
 };
 
 export function todoPage(): string {

@@ -94,7 +94,7 @@ export const stillReadFacts: Readonly<Record<string, readonly string[]>> = {
   'src/changes/operations/set/test-at-issuer.ts': ['readVerifiedVersion'],
   'src/changes/operations/sync/plan.ts': ['findPendingKeys'],
   'src/changes/operations/version/plan.ts': ['findPendingKeys', 'readVerifiedVersion'],
-  'src/workflows/rotation/schedule/selection.ts': ['findFailingKeys'],
+  'src/workflows/rotation/schedule/forecast.ts': ['findFailingKeys'],
   'src/changes/checks/held-restarts.ts': ['findPendingKeys', 'readDeliveredVersion'],
   'src/changes/holders/ambiguous-paths.ts': ['findUnverifiedWrites'],
   'src/changes/holders/first-start.ts': ['findUnverifiedWrites'],

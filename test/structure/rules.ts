@@ -186,6 +186,7 @@ const greenWithoutVerdict = [
   'commands/secret/dismiss',
   'commands/secret/policy/own-value.ts',
   'commands/secret/policy/mounts.ts',
+  'commands/secret/policy/forget.ts',
   'commands/secret/leaked/close.ts',
   'commands/secret/revoked',
   'playground',

@@ -1,4 +1,4 @@
-/** Finds the path for which `secret policy` records an answer about a workload. */
+/** Finds the path for which `secret policy` records or removes an answer. */
 
 import { say, suggest } from '../../../src/core/cards/message.ts';
 import { type ChatelaineError, errorBeforeChange, isKnownError } from '../../../src/core/errors.ts';
@@ -18,7 +18,7 @@ export interface AnswerTarget {
   readonly path?: VaultPath | undefined;
 }
 
-type AnswerFlag = 'rereads' | 'own-value';
+type AnswerFlag = 'rereads' | 'own-value' | 'forget-answers';
 
 /**
  * Throws no-such-property for a word that isn't one of the secret's keys. The flags take no value, so `--rereads no`
@@ -65,7 +65,7 @@ function notAKey(target: string, flag: AnswerFlag): ChatelaineError {
     code: 'no-such-property',
     activity: `changing the policy of ${target}`,
     problem: `one of the arguments is not a key of this secret, and \`--${flag}\` takes no value`,
-    next: say`Use \`--${flag}\` for yes, or \`--no-${flag}\` for no. To list the keys, run ${suggest('secret status', { target })}.`,
+    next: say`${flag === 'forget-answers' ? '' : `Use \`--${flag}\` for yes, or \`--no-${flag}\` for no. `}To list the keys, run ${suggest('secret status', { target })}.`,
     argument: 'properties',
   });
 }

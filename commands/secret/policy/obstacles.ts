@@ -1,20 +1,19 @@
 /** Finds out whether the schedule could keep the promise of `--auto`. */
 
 import { capitalise, formatMarkup, type Text } from '../../../src/core/cards/card.ts';
+import type { ChatelaineError } from '../../../src/core/errors.ts';
 import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
-import { RefusalError } from '../../../src/keys/refusals/refusal-error.ts';
-import { remedies } from '../../../src/keys/refusals/remedies.ts';
 import { splitByIssuer } from '../../../src/keys/selection/issuer-entries.ts';
 import { waitingItem } from '../../../src/workflows/rotation/batch/item.ts';
 import type { PlannedRole } from '../../../src/workflows/rotation/batch/selection.ts';
 import { type ItemRotation, isRoleItem } from '../../../src/workflows/rotation/batch/state.ts';
-import { forecast } from '../../../src/workflows/rotation/schedule/forecast.ts';
+import { forecast, isRefusedFor } from '../../../src/workflows/rotation/schedule/forecast.ts';
 
 export interface Obstacle {
   /** Undefined for a static role. */
   readonly keys: readonly KeyName[] | undefined;
-  readonly error: RefusalError;
+  readonly error: ChatelaineError;
 }
 
 export interface ScheduledKeys {
@@ -35,13 +34,12 @@ export async function findObstacles(
   // The pause after a recent write would hide every later check.
   const planning = { ...context, settings: { ...context.settings, pauseSeconds: 0 } };
   const forecasts = await Promise.all(items.map((item) => forecast(planning, item)));
-  return forecasts
-    .flat()
-    .flatMap(({ item, error }) =>
-      error instanceof RefusalError && remedies[error.refusal.code] !== 'wait'
-        ? { keys: isRoleItem(item) ? undefined : item.properties, error }
-        : [],
-    );
+  return forecasts.flat().flatMap(({ item, stop, error = stop?.error }) =>
+    // These end before the key is due.
+    error === undefined || isRefusedFor({ error }, 'too-soon', 'too-often')
+      ? []
+      : { keys: isRoleItem(item) ? undefined : item.properties, error },
+  );
 }
 
 export function obstacleLines(obstacles: readonly Obstacle[]): readonly Text[] {

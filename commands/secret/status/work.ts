@@ -1,5 +1,6 @@
 /** The sections of `secret status` about a secret's open work, expiry dates and revocations. */
 
+import { botCommand } from '../../../src/core/cards/bot-command.ts';
 import { type Action, type Field, mentionActor, type Text } from '../../../src/core/cards/card.ts';
 import type { Section } from '../../../src/core/cards/sections.ts';
 import { describeExpiryDate } from '../../../src/core/expiry-date.ts';
@@ -7,12 +8,14 @@ import type { IssuerEntry } from '../../../src/core/ports/issuers.ts';
 import type { ResultFacts } from '../../../src/core/result/schema.ts';
 import type { Secret } from '../../../src/engine/permissions/visible-secrets.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { describeStatement } from '../../../src/keys/answer/reason.ts';
 import { type CatalogPath, gapLines } from '../../../src/keys/catalog/catalog.ts';
 import { historyOf } from '../../../src/keys/metadata/history.ts';
 import { readValueRecords } from '../../../src/keys/metadata/values/records.ts';
 import { readRenewalLink } from '../../../src/keys/metadata/values/renewal-links.ts';
 import { issuerEntriesAt } from '../../../src/keys/selection/issuer-entries.ts';
 import { loginCheckAuthor } from '../../../src/keys/state/facts.ts';
+import { statementsOf } from '../../../src/keys/state/statements.ts';
 import {
   dismissAction,
   mayWorkOn,
@@ -80,6 +83,7 @@ export function workSections(
         ...secret.paths.flatMap((path) => issuerEntriesAt(context, path)).map(issuerField),
         ...catalog.paths.flatMap((each) => loginFields(context, each)),
         ...catalog.paths.flatMap((each) => expiryFields(each, now)),
+        ...catalog.paths.flatMap((each) => statementFields(secret, each)),
       ],
       details: [...catalog.paths.flatMap(revocationLines), ...workLines(dismissed, now)],
       actions: [
@@ -136,6 +140,18 @@ function expiryFields({ facts: { metadata, keys } }: CatalogPath, now: number): 
         value: date === undefined ? 'unknown for the current value' : describeExpiryDate(date, now),
       };
     });
+}
+
+function statementFields({ name, paths }: Secret, { path, facts }: CatalogPath): readonly Field[] {
+  const statements = statementsOf(facts.metadata);
+  if (statements.length === 0) return [];
+  const forget = botCommand('secret policy', {
+    target: name,
+    path: paths.length > 1 ? path : undefined,
+    forgetAnswers: true,
+  });
+  const value: Text = [`${statements.map(describeStatement).join(' ')} To be asked again, run `, forget, '.'];
+  return [{ label: 'Saved answers', value }];
 }
 
 function revocationLines({ facts }: CatalogPath): readonly Text[] {

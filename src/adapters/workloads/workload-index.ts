@@ -355,15 +355,17 @@ function needsIn(
 function keyUsesIn(
   summary: WorkloadSummary,
   secret: string,
-): Pick<Workload, 'encryptionKeys' | 'knownVariables' | 'serverKeys' | 'overridesOf'> {
+): Pick<Workload, 'encryptionKeys' | 'knownVariables' | 'serverKeys' | 'likelyChartKeys' | 'overridesOf'> {
   const { knownVariables, environments } = summary;
   const keysOf = (all: readonly SecretKey[] = []): readonly string[] =>
     all.filter((each) => each.secret === secret).map(({ key }) => key);
   const [encryptionKeys, serverKeys] = [keysOf(summary.encryptionKeys), keysOf(summary.ownPasswords)];
+  const likelyChartKeys = keysOf(summary.ownPasswords?.filter(({ isInferred }) => isInferred));
   return {
     ...(encryptionKeys.length > 0 && { encryptionKeys }),
     ...(knownVariables && { knownVariables: knownVariables.filter((each) => each.secret === secret) }),
     ...(serverKeys.length > 0 && { serverKeys }),
+    ...(likelyChartKeys.length > 0 && { likelyChartKeys }),
     ...(environments && { overridesOf: (key) => findOverrides(environments, secret, key) }),
   };
 }

@@ -49,7 +49,13 @@ export const openResults: RecordKind<OpenResult> = {
 };
 
 /** These come with time, whatever a result was. */
-const unrelatedKinds: readonly WorkItem['kind'][] = ['expiring', 'expired', 'overdue', 'paused'];
+const unrelatedKinds: readonly WorkItem['kind'][] = [
+  'expiring',
+  'expired',
+  'overdue',
+  'paused',
+  'schedule-unanswered',
+];
 
 type Options = Pick<
   TaskContext,

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { KeyName } from '../../core/names/names.ts';
+import type { Acceptance, Statement } from '../metadata/answers.ts';
 
 export interface KeyReason {
   readonly kind: keyof typeof sentences;
@@ -72,4 +73,18 @@ const sentences = {
 
 export function describeKeyReason({ key, kind, app }: KeyReason & { readonly key: string }): string {
   return sentences[kind](key, app);
+}
+
+const acceptedRisks: Readonly<Record<Acceptance['kind'], (app: string) => string>> = {
+  issued: (app) => `it looks like a value from ${app || 'a vendor'}`,
+  'first-start': (app) => `${app || 'its app'} may read it only at its first start`,
+  file: () => 'it looks like a file or a connection string',
+  'beside-hash': () => 'the same path seems to hold its hash',
+  'chart-password': () => 'a database may read it only at its first start',
+};
+
+export function describeStatement(statement: Statement): string {
+  return statement.says === 'accepts'
+    ? `${statement.key} may get generated values, although ${acceptedRisks[statement.kind](statement.app)}.`
+    : `${statement.key} had never changed up to v${statement.version}.`;
 }

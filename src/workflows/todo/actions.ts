@@ -66,7 +66,7 @@ const nextSteps: Readonly<Record<WorkItem['next'], NextStep>> = {
   resume: {
     permission: 'policy',
     action: (item, name) => ({
-      label: `Resume ${name ?? workSubject(item)}`,
+      label: `${item.caution ? 'Review the schedule of' : 'Resume'} ${name ?? workSubject(item)}`,
       command: botCommand('secret policy', {
         ...argumentsOf(item),
         every: `${item.policy?.days}d`,

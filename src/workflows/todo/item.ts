@@ -7,6 +7,7 @@ import type { Text } from '../../core/cards/card.ts';
 import type { SyncedSecret, SyncFailure } from '../../core/ports/secret-sync.ts';
 import type { StaticRole } from '../../core/ports/vault.ts';
 import type { PathSurroundings } from '../../keys/answer/read.ts';
+import type { KeyCaution } from '../../keys/answer/reason.ts';
 import type { Catalog } from '../../keys/catalog/catalog.ts';
 import type { PathFacts } from '../../keys/catalog/path-facts.ts';
 import type { LeakedObject } from '../../keys/leaks/leaked-objects.ts';
@@ -77,6 +78,8 @@ export interface WorkFinding
   /** Why the bot would refuse to replace the value, until a person changes something. */
   readonly obstacle?: Refusal;
   readonly policy?: RotationPolicy;
+  /** Why the schedule skips the key. */
+  readonly caution?: KeyCaution;
   /** The keys that the next step changes: all that the schedule would, or one that stands for the whole secret. */
   readonly dueKeys?: readonly string[];
   /** Set if the key already has another value in Vault. */

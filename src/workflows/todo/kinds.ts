@@ -10,6 +10,7 @@ import { describeExpiryDate } from '../../core/expiry-date.ts';
 import { untilSeenToWork } from '../../core/products/replacement.ts';
 import { listKeys, nameOrCount, plural } from '../../core/text.ts';
 import { describeMissingStore, missingStoreAdvice } from '../../engine/permissions/name-errors.ts';
+import { describeKeyReason } from '../../keys/answer/reason.ts';
 import type { KeyWork } from '../../keys/state/open-work.ts';
 import {
   findFailingSync,
@@ -18,6 +19,7 @@ import {
   findOverdueKeys,
   findPaused,
   findRemovals,
+  findUnansweredSchedules,
   findUndelivered,
   findUndoneKeys,
   findUnmetNeeds,
@@ -180,6 +182,15 @@ const rows = {
     find: findPaused,
     describe: (what, { next }) =>
       `Automatic rotation of ${what} is paused after an undo.${next === 'resume' ? ' Resume it once the app accepts a new value.' : ''}`,
+  },
+  'schedule-unanswered': {
+    label: 'schedule needs an answer',
+    find: findUnansweredSchedules,
+    describe: (what, { caution, target, path, key = '' }): Text => [
+      `The schedule skips ${what} until someone accepts a risk. ${caution ? describeKeyReason(caution) : ''} For a reminder instead, run `,
+      botCommand('secret policy', { target, path, properties: [key], auto: false }),
+      '.',
+    ],
   },
 } as const satisfies Record<string, KindOfWork>;
 

@@ -19,6 +19,7 @@ import type { StepContext, View } from '../../../engine/operation.ts';
 import { visibleNamespaces } from '../../../engine/permissions/permissions.ts';
 import type { Secret } from '../../../engine/permissions/visible-secrets.ts';
 import type { Attendance } from '../../../keys/answer/answer.ts';
+import type { KeyCaution } from '../../../keys/answer/reason.ts';
 import type { RotationLocation } from '../../../keys/metadata/locations.ts';
 import type { WorkerPort } from '../../../keys/selection/issuer-entries.ts';
 import { alphabets, valueKinds } from '../../../keys/values/generate.ts';
@@ -88,6 +89,8 @@ export interface RotationDefinition<Schema extends z.ZodObject> {
   sharedInBatch?(state: z.infer<Schema>): readonly string[];
   /** For a kind that writes a KV version, whose progress a batch reports. */
   kvState?(state: z.infer<Schema>): CredentialRotationState;
+  /** For a kind that generates values although they may not work. */
+  cautions?(state: z.infer<Schema>): readonly KeyCaution[];
   /** For a kind that only has Vault replace a static role's password. */
   roleState?(state: z.infer<Schema>): {
     readonly user: string;

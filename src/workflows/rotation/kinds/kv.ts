@@ -59,6 +59,7 @@ export const kvRotation = defineRotation({
   locks: ({ path }) => [path],
   rotatedAt: keysRotatedAt,
   kvState: (state) => state,
+  cautions: ({ cautions = [] }) => cautions,
   finishInBatch: finishVersionInBatch,
   operation: {
     kind: 'rotate',

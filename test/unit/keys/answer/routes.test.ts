@@ -73,30 +73,30 @@ const confirmed = (key: string) => ({
   'chatelaine-encryption-keys': `${key}=no`,
 });
 
-/** The key, its metadata, how the first buttons end, and whether a script and the schedule replace it. */
+/** The key, its metadata, how the first buttons end, and whether it is replaced without an answer. */
 const kinds = [
-  ['SESSION_SECRET', {}, 'generated', false, false],
-  ['SESSION_SECRET', stored('SESSION_SECRET', 'vault-only'), 'generated', true, true],
-  ['JWT_SIGNING_KEY', {}, 'entered', false, false],
-  ['flavour', {}, 'entered', false, false],
-  ['SMTP_PASSWORD', {}, 'entered', false, false],
-  ['SMTP_PASSWORD', stored('SMTP_PASSWORD', 'shared'), 'entered', false, false],
-  ['RATES_API_TOKEN', {}, 'entered', false, false],
-  ['GITHUB_TOKEN', {}, 'entered', false, false],
-  ['GITHUB_TOKEN', stored('GITHUB_TOKEN', 'vault-only'), 'entered', false, true],
-  ['DB_USER', {}, 'entered', false, false],
-  ['DATABASE_URL', stored('DATABASE_URL', 'vault-only'), 'entered', false, true],
-  ['LLDAP_KEY_SEED', {}, 'kept', false, false],
-  ['LLDAP_KEY_SEED', stored('LLDAP_KEY_SEED', 'vault-only'), 'kept', false, false],
-  ['LLDAP_KEY_SEED', confirmed('LLDAP_KEY_SEED'), 'generated', true, true],
-  ['RESTIC_PASSWORD', stored('RESTIC_PASSWORD', 'vault-only'), 'kept', false, false],
-  ['tls-key-pem', {}, 'entered', false, false],
-  ['tls-key-pem', confirmed('tls-key-pem'), 'entered', false, false],
-  ['SSH_KEY', stored('SSH_KEY', 'vault-only'), 'entered', false, false],
-  ['PASSWORD_HASH', stored('PASSWORD_HASH', 'vault-only'), 'entered', false, false],
+  ['SESSION_SECRET', {}, 'generated', false],
+  ['SESSION_SECRET', stored('SESSION_SECRET', 'vault-only'), 'generated', true],
+  ['JWT_SIGNING_KEY', {}, 'entered', false],
+  ['flavour', {}, 'entered', false],
+  ['SMTP_PASSWORD', {}, 'entered', false],
+  ['SMTP_PASSWORD', stored('SMTP_PASSWORD', 'shared'), 'entered', false],
+  ['RATES_API_TOKEN', {}, 'entered', false],
+  ['GITHUB_TOKEN', {}, 'entered', false],
+  ['GITHUB_TOKEN', stored('GITHUB_TOKEN', 'vault-only'), 'entered', false],
+  ['DB_USER', {}, 'entered', false],
+  ['DATABASE_URL', stored('DATABASE_URL', 'vault-only'), 'entered', false],
+  ['LLDAP_KEY_SEED', {}, 'kept', false],
+  ['LLDAP_KEY_SEED', stored('LLDAP_KEY_SEED', 'vault-only'), 'kept', false],
+  ['LLDAP_KEY_SEED', confirmed('LLDAP_KEY_SEED'), 'generated', true],
+  ['RESTIC_PASSWORD', stored('RESTIC_PASSWORD', 'vault-only'), 'kept', false],
+  ['tls-key-pem', {}, 'entered', false],
+  ['tls-key-pem', confirmed('tls-key-pem'), 'entered', false],
+  ['SSH_KEY', stored('SSH_KEY', 'vault-only'), 'entered', false],
+  ['PASSWORD_HASH', stored('PASSWORD_HASH', 'vault-only'), 'entered', false],
 ] as const;
 
-describe.each(kinds)('%s with %o', (key, custom, ending, byScript, byNight) => {
+describe.each(kinds)('%s with %o', (key, custom, ending, byScript) => {
   const rotate = `secret rotate ${app} ${key}`;
 
   test(`ends as ${ending} if the first button is pressed each time`, async () => {
@@ -113,15 +113,13 @@ describe.each(kinds)('%s with %o', (key, custom, ending, byScript, byNight) => {
     expect(world.value() !== canary).toBe(byScript);
   });
 
-  // Saving a schedule asks about the key. A bulk rotation and a leak have no more of an answer than a script.
   test.each(Object.entries(unattended))(
     'is only replaced by %s if nothing is left to ask',
-    async (name, run) => {
+    async (_name, run) => {
       const world = open(key, custom);
-      const isReplaced = name === 'the schedule' ? byNight : byScript;
       const card = await run(world);
-      expect(world.value() !== canary).toBe(isReplaced);
-      if (!isReplaced) expect(shownText(card)).toContain(key);
+      expect(world.value() !== canary).toBe(byScript);
+      if (!byScript) expect(shownText(card)).toContain(key);
     },
   );
 
@@ -252,6 +250,9 @@ test('after a rotation that broke the app, no first button rotates it again', as
   const question = await world.inSlack(retry!.command.line);
   expect(wordsOf(question)).toContain('broke its app');
   expect(question.actions![0]!.opensForm).toBe(true);
+  const withFormat = await world.inSlack(`secret rotate ${app} token --kind hex`);
+  expect(wordsOf(withFormat)).toContain('broke its app');
+  expect(withFormat.actions!.some(({ opensForm }) => opensForm)).toBe(false);
   expect(world.value()).toBe(canary);
 });
 
@@ -517,14 +518,11 @@ describe('a password that probably goes to a database’s chart', () => {
     expect(value()).toBe(canary);
   });
 
-  test.each(Object.entries(unattended))(
-    'in %s, it is only rotated if a saved schedule is the answer',
-    async (route, run) => {
-      const world = openChart();
-      await run(world);
-      expect(world.value() !== canary).toBe(route === 'the schedule');
-    },
-  );
+  test.each(Object.entries(unattended))('is skipped by %s without an answer', async (_route, run) => {
+    const world = openChart();
+    await run(world);
+    expect(world.value()).toBe(canary);
+  });
 });
 
 test('a password beside its hash is only rotated in Slack after a question', async () => {

@@ -20,6 +20,8 @@ import { call, waitingSecret } from '../../features/first-values/new-app.ts';
 
 export const app = 'media/plex';
 
+export const mediaAdmin = { id: 'U0MEDIAADMIN', name: 'lee', surface: 'slack' };
+
 export interface Route {
   /** KEY stands for the key. Absent for the schedule. */
   readonly line?: string;
@@ -114,7 +116,10 @@ export async function openWorld(route: Route, key = 'SESSION_SECRET') {
     checks: route.logins?.map((path) => ({ ...login, path })),
   });
   if (route.logins) worker.logins = checker;
-  const grants = [grant(3, 'agent', permissionNames, ['*'])];
+  const grants = [
+    grant(3, 'agent', permissionNames, ['*']),
+    grant(4, mediaAdmin.id, permissionNames, ['media'], ['media/**']),
+  ];
   const harness = openGitHarness({ page: route.waits === 'page', worker, approval: 'second-person', grants });
   onTestFinished(() => harness.operations.close());
   const { vault, cluster, gitHost } = harness;

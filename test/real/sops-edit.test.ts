@@ -142,6 +142,8 @@ describe('a file is left to a person', () => {
     ['bash', 'stringData', 'lines with CRLF', lines.replaceAll('\n', '\r\n'), lines],
     ['zsh', 'stringData', 'lines with CRLF', lines.replaceAll('\n', '\r\n'), lines],
     ['bash', 'stringData', 'a line and a second Ctrl-D', `${line}\u0004`, line],
+    ['bash', 'stringData', 'a value that Flux would change', 'r7$$Qz', 'T0xE'],
+    ['bash', 'data', 'a value with two dollar signs', 'r7$$Qz', 'r7$$Qz'],
     ['bash', 'stringData', 'nothing', '\r', 'T0xE'],
     ['bash', 'stringData', 'a typo and Backspace', `${line}x\u007F`, 'T0xE'],
     ['zsh', 'data', 'several lines', lines.replaceAll('\n', '\r'), lines],
@@ -150,7 +152,13 @@ describe('a file is left to a person', () => {
     const { text } = await encryptWithSops(`${head}${section}:\n  token: T0xE\n  other: T0xE\n`);
     await writeFile(join(folder, 'f.sops.yaml'), text);
     const progress = { change: 'edit', target: 'media/app', properties: ['token'], notes: [] };
-    const edit = { base: 'main', url: '', values: [{ key: 'token', section }], renewsDataKey: true };
+    const edit = {
+      base: 'main',
+      url: '',
+      values: [{ key: 'token', section }],
+      renewsDataKey: true,
+      isSubstituted: true,
+    };
     const card = editCard({ branch: 'b', edit, progress, object: { path: 'f.sops.yaml' } });
     const commands = card.lines.map(plainText).filter((each) => /^(?:sops|\(printf) /.test(each));
     // The prompt appears just before the echo is turned off, which only a program could notice.

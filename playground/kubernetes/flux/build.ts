@@ -176,12 +176,16 @@ export function prepareManifests(
   });
 }
 
-/** Replaces `${NAME}` and `${NAME:=default}`. Like Flux, replaces variables without a value with nothing. */
+/** Replaces `${NAME}` and `${NAME:=default}`. Like Flux, replaces variables without a value with nothing, and `$$` with `$`. */
 function substitute(manifest: Manifest, values: unknown): Manifest {
-  if (!isObject(values)) return manifest;
+  const isDisabled = ['labels', 'annotations'].some(
+    (each) => textAt(manifest, 'metadata', each, 'kustomize.toolkit.fluxcd.io/substitute') === 'disabled',
+  );
+  if (!isObject(values) || isDisabled) return manifest;
   const text = JSON.stringify(manifest).replaceAll(
-    /\$\{([A-Za-z_]\w*)(?::=([^}]*))?\}/g,
-    (_whole, name: string, otherwise = '') => JSON.stringify(String(values[name] ?? otherwise)).slice(1, -1),
+    /\$\$|\$\{([A-Za-z_]\w*)(?::=([^}]*))?\}/g,
+    (_whole, name: string | undefined, otherwise = '') =>
+      name === undefined ? '$' : JSON.stringify(String(values[name] ?? otherwise)).slice(1, -1),
   );
   return JSON.parse(text) as Manifest;
 }

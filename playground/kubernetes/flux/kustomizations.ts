@@ -50,7 +50,8 @@ export function runKustomizations(context: ControllerContext, sources: () => Sou
       );
     }
     const { tree, revision } = fetched;
-    const attempted = { lastAttemptedRevision: revision };
+    const revisions = revisionsOf(object, revision, tree.commit);
+    const attempted = { lastAttemptedRevision: revisions.lastAppliedRevision };
     try {
       const folder = (textAt(object.spec, 'path') ?? '')
         .split('/')
@@ -65,7 +66,11 @@ export function runKustomizations(context: ControllerContext, sources: () => Sou
           reason: 'ReconciliationSucceeded',
           message: `Applied revision: ${revision}`,
         },
-        status: { ...attempted, lastAppliedRevision: revision, inventory: { entries } },
+        status: {
+          ...attempted,
+          ...revisions,
+          inventory: { entries },
+        },
       };
     } catch (error) {
       const reason = error instanceof BuildError ? error.reason : 'ReconciliationFailed';
@@ -162,6 +167,17 @@ const retrying = {
   reason: 'ProgressingWithRetry',
   message: 'Building manifests',
 };
+
+/** An ExternalArtifact stands for a copy of the GitRepository with its name. */
+function revisionsOf(
+  { spec }: KubeObject,
+  revision: string,
+  commit: string,
+): JsonObject & { readonly lastAppliedRevision: string } {
+  return textAt(spec, 'sourceRef', 'kind') === 'ExternalArtifact'
+    ? { lastAppliedRevision: `latest@sha256:${commit.padEnd(64, '0')}`, lastAppliedOriginRevision: revision }
+    : { lastAppliedRevision: revision };
+}
 
 function readyOf(object: KubeObject): JsonObject | undefined {
   return objectsAt(object, 'status', 'conditions').find(({ type }) => type === 'Ready');

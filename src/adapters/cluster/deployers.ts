@@ -68,6 +68,7 @@ export function combineDeployments(candidates: readonly (Deployments | undefined
     applierOf: (object, branch) => firstApplier(all.flatMap((each) => each.applierOf(object, branch) ?? [])),
     usersOfSecret: (secret, which) => all.flatMap((each) => each.usersOfSecret(secret, which)),
     decryptionSecrets: () => all.flatMap((each) => each.decryptionSecrets()),
+    commitsOf: (unit) => all.flatMap((each) => each.commitsOf?.(unit) ?? []),
     appliedSecrets: () => all.flatMap((each) => each.appliedSecrets()),
   };
 }

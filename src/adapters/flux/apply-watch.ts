@@ -16,9 +16,10 @@ import { annotateOnce } from '../clients/kubernetes/annotate.ts';
 import { type KubernetesApi, ownAnnotations, undefinedIfMissing } from '../clients/kubernetes/api.ts';
 import { unexpectedResponse } from '../clients/kubernetes/errors.ts';
 import { ApplyDelays, type Delay } from '../deployers/apply-delays.ts';
-import { type Kustomization, readGitSource, readKustomization } from './objects.ts';
+import { type Kustomization, readGitSource, readKustomization, type SourceName } from './objects.ts';
+import { type FluxReader, readFluxStatus } from './status.ts';
 
-export interface ApplyWatchOptions {
+export interface ApplyWatchOptions extends FluxReader {
   readonly api: KubernetesApi;
   readonly admission: AdmissionCheck<'GitRepository' | 'Kustomization'>;
   readonly clock: Clock;
@@ -50,6 +51,7 @@ export class ApplyWatch {
   #isSourceRequested = false;
   #waitingFor: Delay = { state: 'pending', what: 'Flux hasn’t responded yet' };
   #untrackedSince: number | undefined;
+  #origin: SourceName | undefined;
 
   constructor(options: ApplyWatchOptions, request: CommitToApply, mark: string, call: Call) {
     this.#options = options;
@@ -97,11 +99,26 @@ export class ApplyWatch {
     // the commit's artifact at its own interval, once the artifact has been published.
     if (source.kind === 'OCIRepository')
       return this.#checkUntracked(kustomization) ?? this.#checkKustomization(kustomization, object, what);
-    if (source.kind !== 'GitRepository') {
+    const gitSource = await this.#follow(source);
+    if (gitSource.kind !== 'GitRepository') {
       const message = `the bot can’t track which commit Flux applies from ${source.kind} ${source.name}`;
       return { state: 'failed', what, reason: 'UnsupportedSource', message };
     }
-    return (await this.#checkSource(source)) ?? (await this.#checkKustomization(kustomization, object, what));
+    return (
+      (await this.#checkSource(gitSource)) ?? (await this.#checkKustomization(kustomization, object, what))
+    );
+  }
+
+  /** Returns the GitRepository behind an ExternalArtifact, and any other source itself. */
+  async #follow(source: SourceName): Promise<SourceName> {
+    if (source.kind !== 'ExternalArtifact') return source;
+    if (this.#origin !== undefined) return this.#origin;
+    const status = await readFluxStatus(this.#options, this.#call);
+    const all = status.state === 'installed' ? status.kustomizations : [];
+    this.#origin = all.find(
+      (each) => formatObjectName(each) === formatObjectName(this.#request.unit),
+    )?.origin;
+    return this.#origin ?? source;
   }
 
   #reportSuspension(kind: FluxKind, name: ObjectName): StepResult {

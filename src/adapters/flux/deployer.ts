@@ -4,13 +4,12 @@ import type { Deployer } from '../../core/ports/deployer.ts';
 import { AppliedFromGit } from './applied-from-git.ts';
 import { ApplyWatch, type ApplyWatchOptions } from './apply-watch.ts';
 import { fluxDeployments } from './deployments.ts';
-import { type FluxReader, readFluxStatus } from './status.ts';
+import { readFluxStatus } from './status.ts';
 
-type FluxDeployerOptions = ApplyWatchOptions &
-  FluxReader & {
-    /** Undefined if no repository is configured. Throws cache-not-ready while the index is incomplete. */
-    readonly appliedFromGit: () => AppliedFromGit | undefined;
-  };
+type FluxDeployerOptions = ApplyWatchOptions & {
+  /** Undefined if no repository is configured. Throws cache-not-ready while the index is incomplete. */
+  readonly appliedFromGit: () => AppliedFromGit | undefined;
+};
 
 export function createFluxDeployer(options: FluxDeployerOptions): Deployer {
   return {

@@ -56,6 +56,11 @@ export function fluxDeployments(status: FluxStatus): Deployments {
           ? { secret: { namespace, name: decryption.secret }, unit: { namespace, name } }
           : [],
       ),
+    commitsOf(unit) {
+      const found = flux.kustomizations.find((each) => formatObjectName(each) === formatObjectName(unit));
+      if (unit.kind !== undefined || found?.applied === undefined) return [];
+      return [...new Set([found.applied, found.attempted ?? found.applied])];
+    },
     appliedSecrets: () =>
       flux.kustomizations.flatMap((each) =>
         each.inventory
@@ -82,6 +87,7 @@ function toUnit(flux: FluxObjects, kustomization: Kustomization): DeployUnit {
     targetNamespace,
     holdsUp: waits ? dependantsOf(flux, kustomization) : [],
     substitute: variables,
+    overrides: kustomization.overrides,
   };
 }
 
@@ -183,7 +189,8 @@ function isBuiltFrom(
   return source !== undefined && source.branch === branch && isSameRepository(source.url, url);
 }
 
-function isSourceOf(source: GitSource, { source: named }: Kustomization): boolean {
+function isSourceOf(source: GitSource, kustomization: Kustomization): boolean {
+  const named = kustomization.origin ?? kustomization.source;
   return named.kind === source.kind && named.namespace === source.namespace && named.name === source.name;
 }
 

@@ -2,6 +2,7 @@
 
 import { join } from 'node:path/posix';
 import { z } from 'zod';
+import { overridesInFluxSpec, type SecretOverride } from '../../core/formats/secret-overrides.ts';
 import { CommitId, Namespace, type PlainObjectName, ResourceName } from '../../core/names/names.ts';
 import { withoutCredentials } from '../../core/names/repository-url.ts';
 import type { AppliedObject } from '../../core/ports/deployer.ts';
@@ -12,6 +13,11 @@ import { safeReadyCondition } from './explain-failure.ts';
 export interface Kustomization extends PlainObjectName {
   readonly uid: string;
   readonly source: SourceName;
+  /** The GitRepository that its ExternalArtifact is taken to be cut from. */
+  readonly origin?: SourceName;
+  /** The branch that the last revision from an ExternalArtifact came from. */
+  readonly originBranch?: string;
+  readonly overrides?: readonly SecretOverride[];
   /** Relative to the repository root, without `./` and without leading or trailing slashes. Empty for the root. */
   readonly path: string;
   /** Flux sets this namespace on every object that it applies, so the Kustomization's files don't need to name one. */
@@ -46,10 +52,7 @@ export interface Kustomization extends PlainObjectName {
 }
 
 export interface SourceName extends PlainObjectName {
-  /**
-   * GitRepository or OCIRepository. Other kinds (Bucket, ExternalArtifact) can be named in messages, but can't be
-   * traced to Git.
-   */
+  /** GitRepository, OCIRepository or ExternalArtifact. A Bucket can be named in messages, but can't be traced to Git. */
   readonly kind: string;
 }
 
@@ -119,6 +122,7 @@ export function readKustomization(object: unknown): Kustomization | undefined {
   if (read === undefined) return undefined;
   const { metadata, spec, status } = read;
   const { kind, ...source } = spec.sourceRef;
+  const overrides = overridesInFluxSpec(z.object({ spec: z.unknown() }).parse(object).spec);
   return {
     ...metadata,
     source: { kind, ...inNamespace(source, metadata.namespace) },
@@ -136,6 +140,7 @@ export function readKustomization(object: unknown): Kustomization | undefined {
         secret: ResourceName.safeParse(spec.decryption.secretRef?.name).data,
       },
       variables: variablesOf(spec.postBuild),
+      overrides: overrides.length > 0 ? overrides : undefined,
     }),
     ...statusOf(status, kind),
     ready: safeReadyCondition('kustomization', metadata, status?.conditions),
@@ -179,10 +184,15 @@ function statusOf(status: KustomizationManifest['status'], sourceKind: string) {
   return {
     ...omitNullish({
       applied: commitOf(isGit ? status?.lastAppliedRevision : status?.lastAppliedOriginRevision),
+      originBranch: originBranchOf(sourceKind, status?.lastAppliedOriginRevision),
       attempted: isGit ? commitOf(status?.lastAttemptedRevision) : undefined,
     }),
     inventory: (status?.inventory?.entries ?? []).flatMap(({ id }) => readInventoryId(id) ?? []),
   };
+}
+
+function originBranchOf(sourceKind: string, revision = ''): string | undefined {
+  return sourceKind === 'ExternalArtifact' ? /^(?:refs\/heads\/)?(.+)@/.exec(revision)?.[1] : undefined;
 }
 
 /** The commit of a revision, `main@sha1:<hash>`. Undefined for other digests, such as a Bucket's. */

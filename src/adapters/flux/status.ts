@@ -2,6 +2,7 @@
 
 import type { Call } from '../../core/async/call.ts';
 import { formatObjectName } from '../../core/names/names.ts';
+import { isSameRepository } from '../../core/names/repository-url.ts';
 import { listIfInstalled } from '../clients/kubernetes/list.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
 import type { ReviewedRepository } from './applied-from-git.ts';
@@ -30,14 +31,31 @@ export interface FluxReader {
 
 /** Throws kubernetes-denied, kubernetes-unreachable. */
 export async function readFluxStatus({ send, repository }: FluxReader, call: Call): Promise<FluxStatus> {
-  const [kustomizations, sources = []] = await Promise.all([
+  const [listed, sources = []] = await Promise.all([
     listIfInstalled(send, 'Kustomization', readKustomization, call),
     listIfInstalled(send, 'GitRepository', readGitSource, call),
   ]);
-  if (kustomizations === undefined) return { state: 'not-installed' };
+  if (listed === undefined) return { state: 'not-installed' };
+  const kustomizations = listed.map((each) => withOrigin(each, sources, repository?.url));
   if (repository === undefined) return { state: 'installed', kustomizations, sources };
   const followed = followArtifacts(kustomizations, repository);
   return { state: 'installed', ...followed, sources: [...sources, ...followed.sources] };
+}
+
+/**
+ * Links an ExternalArtifact to a GitRepository by the origin revision, which source-watcher 2 passes on if the
+ * ArtifactGenerator sets `originRevision`. That revision lags until the artifact changes, so its branch counts too. The
+ * artifact is assumed to keep the repository's paths, which one that is built from its root doesn't.
+ */
+function withOrigin(kustomization: Kustomization, sources: readonly GitSource[], ownUrl = ''): Kustomization {
+  const { originBranch, applied, path } = kustomization;
+  if (originBranch === undefined || applied === undefined || path === '') return kustomization;
+  const following = sources.filter(({ branch }) => branch === originBranch);
+  const found =
+    following.find(({ fetched }) => fetched === applied) ??
+    following.find(({ url }) => isSameRepository(url, ownUrl));
+  if (found === undefined) return kustomization;
+  return { ...kustomization, origin: { kind: found.kind, namespace: found.namespace, name: found.name } };
 }
 
 /**

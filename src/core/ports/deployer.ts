@@ -6,6 +6,7 @@
  */
 
 import type { Call } from '../async/call.ts';
+import type { SecretOverride } from '../formats/secret-overrides.ts';
 import type { RepoPath } from '../names/git.ts';
 import type { CommitId, Namespace, ObjectName, PlainObjectName, QualifiedNamespace } from '../names/names.ts';
 
@@ -78,6 +79,11 @@ export interface Deployments {
    * succeeded before. They couldn't have succeeded without the Secret, so any result shows that the Secret exists.
    */
   usersOfSecret(secret: ObjectName, which?: 'all' | 'working'): readonly string[];
+  /**
+   * The commits that a Flux Kustomization's objects may be from: the last that it has applied, and one whose health
+   * checks are still running or have failed. Empty if that is unknown.
+   */
+  commitsOf?(unit: UnitName): readonly CommitId[];
   /** Lists the Secrets that the deployer applies from its sources, such as those in SOPS files. */
   appliedSecrets(): readonly AppliedSecret[];
   /** Lists the Secrets that have the keys for SOPS files, once for each unit that decrypts with one. */
@@ -105,7 +111,7 @@ export interface RemoteDestination {
 export interface AppliedSecret {
   readonly namespace: string;
   readonly name: string;
-  readonly unit: Pick<DeployUnit, 'id' | 'decrypts'>;
+  readonly unit: Pick<DeployUnit, 'id' | 'decrypts' | 'substitute'>;
 }
 
 export interface GitBranch {
@@ -199,6 +205,8 @@ export interface DeployUnit {
    * Ready. For example, an ExternalSecret isn't Ready while its value is missing in Vault.
    */
   readonly holdsUp?: readonly string[];
+  /** Its own settings that may keep or override the value of a Secret. */
+  readonly overrides?: readonly SecretOverride[];
   /** Whether it decrypts SOPS files. If it doesn't, a single encrypted file stops it from applying anything. */
   readonly decrypts?: boolean;
 }

@@ -1,6 +1,11 @@
 /** The cards of a proposal in which a person edits an encrypted file. */
 
-import type { Card, Text } from '../../core/cards/card.ts';
+import { type Card, formatMarkup, type Text } from '../../core/cards/card.ts';
+import {
+  substituteAnnotation,
+  substitutedText,
+  substitutionRemedy,
+} from '../../core/formats/sops/substitution.ts';
 import { shellPath } from '../../core/names/git.ts';
 import { notesAfterMerge } from '../../repository/notes.ts';
 import type { ManualEdit, ProposalProgress, ProposalRecord } from '../../workflows/proposals/proposal.ts';
@@ -40,12 +45,13 @@ export function editCard(record: EditDetails, { expires, isPushed = false, probl
 }
 
 function editLines(record: EditDetails): readonly Text[] {
-  const { cause, values } = record.edit ?? {};
+  const { cause, values, isSubstituted } = record.edit ?? {};
   return [
     ...(cause === undefined ? [] : [`Chatelaine can’t replace this itself, because ${causes[cause]}.`]),
     'Someone who can decrypt the file must make this change:',
     ...editCommands(record).map((code) => [{ code }]),
     ...(values === undefined ? [] : [valueAdvice]),
+    ...(values === undefined && isSubstituted ? [formatMarkup(substitutionWarning)] : []),
   ];
 }
 
@@ -59,7 +65,9 @@ function editCommands({ branch, edit, object, progress }: EditDetails): readonly
   return [
     `git fetch origin && git switch -c ${branch} origin/${edit?.base ?? 'main'}`,
     ...(edit?.renewsDataKey ? [`sops rotate -i ${path}`] : []),
-    ...(edit?.values?.map((each) => setCommand(path, each)) ?? [`sops edit ${path}`]),
+    ...(edit?.values?.map((each) => setCommand(path, each, edit.isSubstituted === true)) ?? [
+      `sops edit ${path}`,
+    ]),
     `git commit -m '${describeProposed(progress).replace(/[“”]/g, '')}' ${path} && git push -u origin ${branch}`,
   ];
 }
@@ -77,6 +85,10 @@ const pastedValue = [
   'select(. != "")',
 ].join(' | ');
 
+const refuseSubstituted = `if test("${substitutedText.source}") then error("Flux would change a dollar sign. Use another value, or annotate the Secret with ${substituteAnnotation}: disabled") else . end`;
+
+const substitutionWarning = `Flux substitutes variables under \`stringData\`, so it would change \`$$\` or \`\${\` in a value. Put such a value under \`data\`, in base64, or ${substitutionRemedy}.`;
+
 /**
  * Reads into `V` until Ctrl-D and a second of silence, so that a second Ctrl-D can't reach the shell and close it.
  * Bash's `read` can't do this: it turns each CR into a line break, and so doubles those of a paste with CRLF.
@@ -92,9 +104,10 @@ const readHidden = [
  * Threat: a private key is pasted at a prompt for one line, and the shell runs the other lines, and keeps them in its
  * history. The subshell drops the variable, even after Ctrl-C.
  */
-function setCommand(path: string, { key, section }: SetValue): string {
+function setCommand(path: string, { key, section }: SetValue, isSubstituted: boolean): string {
   const read = `printf 'Paste ${key}, then press Ctrl-D: '; ${readHidden}; echo`;
-  const encode = `jq -Rs '${pastedValue}${section === 'data' ? ' | @base64' : ''}'`;
+  const last = section === 'data' ? ['@base64'] : isSubstituted ? [refuseSubstituted] : [];
+  const encode = `jq -Rs '${[pastedValue, ...last].join(' | ')}'`;
   const set = `sops set --value-stdin ${path} '["${section}"]["${key}"]'`;
   return `(${read}; printf %s "$V" | ${encode} | ${set})`;
 }

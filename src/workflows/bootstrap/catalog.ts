@@ -253,7 +253,10 @@ function inCluster(
     const names = [...new Set(entry.secrets.map(formatObjectName))];
     const [first = ''] = names;
     const isNamed =
-      entry.namespace !== everyNamespace && names.length === 1 && files.get(first)?.length === 1;
+      !isGenerated(entry) &&
+      entry.namespace !== everyNamespace &&
+      names.length === 1 &&
+      files.get(first)?.length === 1;
     return {
       ...entry,
       name: qualifiedName({ cluster: view.focus, name: isNamed ? first : (entry.path ?? first) }),
@@ -262,6 +265,11 @@ function inCluster(
       isAgeKey: names.some((name) => ageKeyNames.has(name)) || hasAgeKeyName(entry),
     };
   });
+}
+
+/** The name of a generated Secret changes with its values. */
+function isGenerated({ file }: Entry): boolean {
+  return file?.secrets.length === 0 && file.values.every(({ section }) => section === undefined);
 }
 
 /** A file for a `secretGenerator` has the key's name itself. */

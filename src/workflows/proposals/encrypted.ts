@@ -13,7 +13,16 @@ export const ChangedSecret = z.strictObject({
 export type ChangedSecret = z.infer<typeof ChangedSecret>;
 
 /** Why the workloads are left to a person. */
-export const HandoverCause = z.enum(['unconfirmed', 'skipped', 'shared', 'substituted']);
+export const HandoverCause = z.enum([
+  'unconfirmed',
+  'untraced',
+  'generated',
+  'skipped',
+  'kept',
+  'patched',
+  'shared',
+  'substituted',
+]);
 
 export type HandoverCause = z.infer<typeof HandoverCause>;
 

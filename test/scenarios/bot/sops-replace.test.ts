@@ -5,6 +5,7 @@ import { bringByPage, pageLinkIn } from '../../real/bring-value.ts';
 import {
   addApp,
   appFile,
+  editByHand,
   encrypted,
   fetchNow,
   fileAt,
@@ -12,27 +13,19 @@ import {
   merge,
   message,
   recipient,
+  result,
   said,
   secret,
   startWorld,
+  tokenInGit,
   waitFor,
 } from './sops-world.ts';
 
 /* Tests replacing a value in a SOPS file. The mock of Flux can't decrypt, so a pod gets the ciphertext. */
 
 const push = (world, files, branch = 'main') => world.gitHost.as('ada').push(branch, files);
-const tokenInGit = async (world) => /token: "?(ENC\[.*\])/.exec(await fileAt(world, appFile))?.[1];
 const generation = ({ kubernetes }) => kubernetes.object('Deployment', 'media', 'tunnel').metadata.generation;
-const result = (world) => message(world, /^(?:✅|🟠|🔴)[^]*Open pull request/u);
 const reloader = { annotations: { 'reloader.stakater.com/auto': 'true' } };
-
-/** Follows the bot's commands with this new file, and merges. */
-async function editByHand(world, steps: string, text: string, path = appFile): Promise<void> {
-  const branch = /switch -c (\S+)/.exec(steps)?.[1];
-  await push(world, { [path]: text }, branch);
-  await world.gitHost.as('ada').open(branch, 'Change it');
-  await merge(world);
-}
 
 describe('the age key', () => {
   test('is never written or edited, whichever way it is recognised', async () => {

@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { onTestFinished } from 'vitest';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { pageOnLoopback } from '../../../playground/configuration.ts';
 import { namesOf, showEntry, stateOf } from '../../../playground/text-client.ts';
 import { chooseRule } from '../../../src/adapters/clients/sops/rules.ts';
@@ -27,8 +27,11 @@ export async function said(world: BotWorld, line: string, as?: string): Promise<
 
 export const recipient = 'age1sx496naeqajucccymcx4c74qlusd9ufywj09rqkesx5rzq89fyvsv7rwgg';
 
-export async function startWorld(configuration = {}): Promise<BotWorld> {
-  const world = await startBotWorld({ configuration: { ...(await pageOnLoopback()), ...configuration } });
+export async function startWorld(configuration = {}, limits = {}): Promise<BotWorld> {
+  const world = await startBotWorld({
+    limits,
+    configuration: { ...(await pageOnLoopback()), ...configuration },
+  });
   onTestFinished(() => world.close());
   await waitFor(() => world.kubernetes.object('Secret', 'cert-manager', 'cert-manager-secret'), 'Flux');
   return world;
@@ -108,4 +111,35 @@ export async function merge(world: BotWorld, justBefore = () => {}): Promise<voi
   await message(world, new RegExp(`ready to merge[^]*pull request #${number}\\]`));
   justBefore();
   await world.gitHost.as('ada').merge(number);
+}
+
+/** Changes the spec of the Flux Kustomization that applies `appFile`. */
+export async function changeUnit(world: BotWorld, spec: object): Promise<void> {
+  const path = 'kubernetes/apps/media/jellyseerr/ks.yaml';
+  const unit = parse(await fileAt(world, path));
+  await world.gitHost
+    .as('ada')
+    .push('main', { [path]: stringify({ ...unit, spec: { ...unit.spec, ...spec } }) });
+  fetchNow(world);
+  const live = () => world.kubernetes.object('Kustomization', 'media', 'jellyseerr');
+  const before = live().metadata.generation;
+  await waitFor(() => Number(live().status.observedGeneration) > before, 'the Kustomization');
+}
+
+export const result = (world: BotWorld) => message(world, /^(?:✅|🟠|🔴)[^]*Open pull request/u);
+
+export const tokenInGit = async (world: BotWorld) =>
+  /token: "?(ENC\[.*\])/.exec(await fileAt(world, appFile))?.[1];
+
+/** Follows the bot's commands with this new file, and merges. */
+export async function editByHand(
+  world: BotWorld,
+  steps: string,
+  text: string,
+  path = appFile,
+): Promise<void> {
+  const branch = /switch -c (\S+)/.exec(steps)?.[1];
+  await world.gitHost.as('ada').push(branch, { [path]: text });
+  await world.gitHost.as('ada').open(branch, 'Change it');
+  await merge(world);
 }

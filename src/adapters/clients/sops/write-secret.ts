@@ -5,6 +5,7 @@
  * left in plaintext. In an existing one, each takes the place of a ciphertext. No error message contains them.
  */
 
+import { substitutedText, substitutionRemedy } from '../../../core/formats/sops/substitution.ts';
 import type { KeyName } from '../../../core/names/names.ts';
 import type {
   Encrypter,
@@ -40,10 +41,10 @@ function newValueAt([section, key]: readonly string[], { values, substituted }: 
     sopsError('sops-document', { activity: `encrypting ${key}`, problem, next });
   if (value === '') throw refuse('the value is empty', 'Enter a value.');
   if (section === 'data') return toBase64(value);
-  if (substituted && /\$[${]/.test(value))
+  if (substituted && substitutedText.test(value))
     throw refuse(
       'Flux substitutes variables in this file, and would change a dollar sign in the value',
-      'Use another value, or annotate the Secret with `kustomize.toolkit.fluxcd.io/substitute: disabled`.',
+      `Use another value, or ${substitutionRemedy}.`,
     );
   return value;
 }

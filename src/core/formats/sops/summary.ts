@@ -3,9 +3,11 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { Namespace, ResourceName } from '../../names/names.ts';
+import { isSkippedByFlux } from '../secret-overrides.ts';
 import { describeYamlError, parseYaml } from '../yaml.ts';
 import { type FlatPair, readPairs } from './flat.ts';
 import { leavesOf, type SecretSection, type SopsLeaf, sectionOf } from './leaves.ts';
+import { substituteAnnotation } from './substitution.ts';
 
 export interface SopsFile {
   /** When any value was last encrypted, in ISO 8601. The others may be older. */
@@ -130,14 +132,12 @@ function readSecret(value: unknown, document: number): SopsSecret | undefined {
   const secret = Secret.safeParse(value).data;
   if (secret === undefined) return undefined;
   const { name, namespace, labels, annotations } = secret.metadata;
-  const says = (setting: string, words: RegExp): boolean =>
-    [labels, annotations].some((each) => words.test(String(each[`kustomize.toolkit.fluxcd.io/${setting}`])));
   return {
     document,
     name: copyOf(name),
     namespace: namespace && copyOf(namespace),
-    isSkipped: says('ssa', /^(?:IfNotPresent|Ignore)$/i) || says('reconcile', /^disabled$/i),
-    allowsSubstitution: !says('substitute', /^disabled$/),
+    isSkipped: isSkippedByFlux(labels, annotations),
+    allowsSubstitution: [labels, annotations].every((each) => each[substituteAnnotation] !== 'disabled'),
     isImmutable: secret.immutable === true,
   };
 }

@@ -33,8 +33,15 @@ import {
   proposalCard,
   verbFor,
 } from '../cards.ts';
+import { isSuperseded } from './applied-revision.ts';
 import type { MergedFile, ReplaceState } from './state.ts';
-import { applyByHandLines, manualCauses, restartByHandLines } from './steps.ts';
+import {
+  applyByHandLines,
+  checksLeft,
+  describeHandover,
+  isAppliedByHand,
+  restartByHandLines,
+} from './steps.ts';
 
 type Content = Pick<Card, 'state' | 'title' | 'lines'>;
 
@@ -72,9 +79,10 @@ export function replaceCard(stored: ReplaceState, status: OperationStatus): Card
 }
 
 /** The step that stands for the file's values. It is only done if Flux has applied each one that was requested. */
-function liveStep({ merged, readers }: ReplaceState, { phase }: OperationStatus): StepProgress | undefined {
+function liveStep(state: ReplaceState, { phase }: OperationStatus): StepProgress | undefined {
+  const { merged, readers } = state;
   if (merged === undefined || (phase === 'working' && readers.length === 0)) return undefined;
-  if (readers.length === 0) return { state: 'skipped', text: 'not verified' };
+  if (readers.length === 0 || isSuperseded(state)) return { state: 'skipped', text: 'not verified' };
   return doubtsOf(merged).length === 0
     ? {
         state: 'done',
@@ -125,9 +133,10 @@ function conclude(
     };
   if (merged.ending !== undefined)
     return { title: describeUndone(progress), lines: [endings[merged.ending]] };
+  if (isSuperseded(state)) return describeSuperseded(state, merged);
   if (readers.length === 0)
     return {
-      title: unfinishedTitle(progress),
+      title: handoverTitle(state, merged),
       lines: [...stopped, ...doubtsOf(merged), ...remainingSteps(state, merged)],
     };
   if (isComplete && fault === undefined)
@@ -137,6 +146,25 @@ function conclude(
     };
   const { title, lines = [] } = describeIncomplete(state, merged);
   return { title, lines: [...stopped, ...lines] };
+}
+
+function handoverTitle({ progress }: ReplaceState, { manual }: MergedFile): string {
+  return manual !== undefined && checksLeft[manual] !== undefined
+    ? `The change to ${changedSubject(progress)} is merged, but not verified`
+    : unfinishedTitle(progress);
+}
+
+function describeSuperseded({ progress }: ReplaceState, { users }: MergedFile): Omit<Content, 'state'> {
+  const { applied } = progress;
+  const what = applied?.reason?.code === 'applied-without-change' ? 'was reverted' : 'the file changed again';
+  return {
+    title: `The change to ${changedSubject(progress)} was applied, but then ${what}`,
+    lines: [
+      ...(applied === undefined ? [] : [describeStep(applied)]),
+      'Chatelaine no longer follows this change. A pod keeps the value that it started with.',
+      ...restartByHandLines(users),
+    ],
+  };
 }
 
 function updatedTitle({ progress }: ReplaceState): string {
@@ -164,14 +192,15 @@ function describeIncomplete(state: ReplaceState, merged: MergedFile): Omit<Conte
   };
 }
 
-function remainingSteps(state: ReplaceState, { manual, shape, users }: MergedFile): readonly Text[] {
+function remainingSteps(state: ReplaceState, { manual, source, shape, users }: MergedFile): readonly Text[] {
   const { applied } = state.progress;
-  const isByHand = manual === 'unconfirmed' || manual === 'skipped';
   return [
     ...(applied === undefined || applied.state === 'skipped' ? [] : [describeStep(applied)]),
-    ...(manual === undefined ? [] : [`${capitalise(manualCauses[manual])}.`]),
+    ...(manual === undefined
+      ? []
+      : [`${capitalise(describeHandover(manual, source))}.`, checksLeft[manual] ?? []].flat()),
     ...otherClusterLines(state),
-    ...(isByHand ? applyByHandLines(state, shape) : []),
+    ...(isAppliedByHand(manual) ? applyByHandLines(state, shape) : []),
     ...restartByHandLines(users),
   ];
 }

@@ -132,6 +132,7 @@ async function describeMerge(
     secrets,
     shape: shapeOf(file, route),
     manual: route.manual ?? ((progress.sharedWith ?? []).length > 0 ? ('shared' as const) : undefined),
+    source: route.source,
     users: users.slice(0, maxUsers).map(({ kind, namespace, name }) => ({ kind, namespace, name })),
   };
   return { merged, unit };

@@ -2,8 +2,9 @@
 
 import { basename } from 'node:path/posix';
 import { errorBeforeChange, fallBackOn } from '../../../core/errors.ts';
-import { everyNamespace, Namespace, ResourceName } from '../../../core/names/names.ts';
-import type { PlannedObject } from '../../../repository/manifests.ts';
+import { everyNamespace, Namespace, type PlainObjectName, ResourceName } from '../../../core/names/names.ts';
+import { appliedObject, type PlannedObject } from '../../../repository/manifests.ts';
+import { generatorOfSecret } from '../../../repository/secret-generators.ts';
 import { ageKeyError } from '../../../workflows/bootstrap/age-key.ts';
 import { encryptedSuffix, type SecretFinder } from '../../../workflows/bootstrap/files.ts';
 import type { BootstrapSecret } from '../../../workflows/bootstrap/secret.ts';
@@ -40,13 +41,18 @@ function objectOf({ name, path, namespace, secrets: [first] }: BootstrapSecret):
 export function secretFinder(inView: ProposalServices['inView']): SecretFinder {
   return ({ host, deployer, view, commit }, call) => {
     const snapshot = snapshotAt(host, deployer, commit, call);
-    return ({ namespace, name }) =>
-      inView(view)
-        .manifests.find(snapshot, { kind: 'Secret', target: { namespace, name } })
-        .then(
-          (found) => found?.path,
-          fallBackOn(['manifest-not-editable', 'manifest-refused', 'forge-unexpected'], undefined),
-        );
+    const find = async ({ namespace, name }: PlainObjectName): Promise<string | undefined> => {
+      const object = { kind: 'Secret', target: { namespace, name } } as const;
+      const found = await inView(view).manifests.find(snapshot, object);
+      if (found !== undefined) return found.path;
+      const unit = (await snapshot.appliedBy(appliedObject(object)))?.covering;
+      const { paths = [] } = (unit && (await generatorOfSecret(snapshot.repository, unit, name))) ?? {};
+      return paths.find((path) => encryptedSuffix.test(path)) ?? paths[0];
+    };
+    return (secret) =>
+      find(secret).catch(
+        fallBackOn(['manifest-not-editable', 'manifest-refused', 'forge-unexpected'], undefined),
+      );
   };
 }
 

@@ -1,7 +1,6 @@
 /** The operation that follows the merge of an encrypted file: Flux applies it, and its workloads restart as for any secret. */
 
 import { checkRestarts } from '../../../changes/checks/restarts.ts';
-import { afterDelivery } from '../../../changes/delivery/after-delivery.ts';
 import { changeOfDelivery } from '../../../changes/delivery/change.ts';
 import type { DeliveringOperation } from '../../../changes/delivery/deliveries.ts';
 import { inspectionContextOf } from '../../../changes/delivery/plan/context.ts';
@@ -16,6 +15,7 @@ import type { ProposalServices } from '../../../workflows/proposals/services.ts'
 import { deployCommit } from '../apply/deploy-commit.ts';
 import { verifyInOtherClusters } from '../apply/live/other-clusters.ts';
 import { wasWithdrawn } from '../apply/withdrawal.ts';
+import { findSuperseded, isSuperseded, replacementWatch } from './applied-revision.ts';
 import { consumersOf, readBaselines, withEarlierBaselines } from './baselines.ts';
 import { replaceCard } from './cards.ts';
 import { readMergedFile } from './compare.ts';
@@ -34,7 +34,7 @@ export function replaceOperation(gitops: ProposalServices | undefined): Deliveri
     planSteps: () => [],
     change: (state) => changeOfDelivery('merge', state),
     touches: (state) => [...touchedByProposal(state), ...state.consumers.map(({ namespace }) => namespace)],
-    watch: afterDelivery.watch,
+    watch: replacementWatch,
     repliesAtEnd: (_state, { actor, card }) => [replyFor(actor, card)],
     steps: [
       { name: 'compare', run: compare },
@@ -79,6 +79,7 @@ const maxReportDelayMs = 10 * 60_000;
 /** The change is dated by when the bot saw it applied. That is an upper bound, so only later pods count as new. */
 async function restart(context: ReplaceContext): Promise<void> {
   const { merged, progress, readers, consumers } = context.state;
+  if (isSuperseded(context.state)) return;
   if (!isDelivered(merged) || progress.applied?.state !== 'done') return context.save({ consumers: [] });
   if (readers.length === 0) {
     // Flux may have been suspended for days, so the workloads are listed again.
@@ -91,6 +92,9 @@ async function restart(context: ReplaceContext): Promise<void> {
     await context.save({ consumers: plan.consumers, others: plan.others, readers: applied });
   }
   await restartConsumers(context);
+  const call = context.within(context.state.applyMs, 'revision');
+  const superseded = await retryWhileUnavailable(context.clock, call, () => findSuperseded(context, call));
+  if (superseded !== undefined) await context.save(superseded);
 }
 
 /** The Secrets changed neither before the merge nor before `changedAfter`. */

@@ -27,7 +27,7 @@ import { assertNotProposed } from '../plan/repository.ts';
 import { stateForChange } from '../plan/state.ts';
 import { consumersOf, withFreshBaselines } from './baselines.ts';
 import { type FileRoute, findRoute } from './route.ts';
-import { manualCauses } from './steps.ts';
+import { describeHandover } from './steps.ts';
 
 export type EditContext = Omit<
   ProposalContext,
@@ -128,14 +128,12 @@ export async function planReplacement(
   },
 ): Promise<ProposeState> {
   const { encrypter, labels } = requireProposalServices(context.gitops);
-  const { route, file, object } = edit;
+  const { route, object } = edit;
   const sources = adaptToFlux(context, request.sources, route.secrets);
   const newValues = await createValues(sources, randomBytes, request.provided);
-  const substituted =
-    route.unit?.substitute !== undefined && file.secrets.some((each) => each.allowsSubstitution);
   const text = await encrypter.replaceValues(
     edit.text,
-    { values: newValues.values, substituted },
+    { values: newValues.values, substituted: route.isSubstituted },
     request.rule,
   );
   const state = { ...(await stateOf(context, edit, [{ path: object.path, text }], sources)), sources };
@@ -161,6 +159,7 @@ export async function planGuidedEdit(
       url: `${url}/compare/${base}...${state.branch}?expand=1`,
       cause,
       values: settableValues(edit),
+      isSubstituted: edit.route.isSubstituted || undefined,
       // Threat: `sops updatekeys` has removed the leaked recipient, but has kept the data key that it could read.
       renewsDataKey: edit.isAgeKeyLeaked || undefined,
     },
@@ -205,7 +204,9 @@ function notesOf(context: EditContext, { route, file }: CheckedEdit): readonly N
   if (route.manual !== undefined)
     return [
       ...notes,
-      { beforeMerge: `${manualCauses[route.manual]}. You will get the remaining steps afterwards.` },
+      {
+        beforeMerge: `${describeHandover(route.manual, route.source)}. You will get the remaining steps afterwards.`,
+      },
     ];
   const workloads = consumersOf(context, route.secrets).filter(
     ({ workload }) => !isReconciled(workload.kind),

@@ -26,6 +26,8 @@ const MergedFile = z.strictObject({
   /** Whether `kubectl` can apply it, as it is or with a namespace. */
   shape: z.enum(['secret', 'without-namespace', 'other']),
   manual: HandoverCause.optional(),
+  /** Names the unit or the setting behind `manual`. */
+  source: z.string().optional(),
   /** What uses its Secrets, for the steps that are left to a person. */
   users: z.array(
     z.strictObject({ kind: z.enum(workloadKinds), namespace: QualifiedNamespace, name: ResourceName }),

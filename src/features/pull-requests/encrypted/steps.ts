@@ -9,13 +9,37 @@ import type { HandoverCause } from '../../../workflows/proposals/encrypted.ts';
 import type { ApplyState } from '../../../workflows/proposals/proposal.ts';
 import type { MergedFile } from './state.ts';
 
-/** Each is a clause. */
-export const manualCauses: Readonly<Record<HandoverCause, string>> = {
-  unconfirmed: 'Chatelaine can’t confirm that Flux applies this file as a Secret, so it restarts nothing',
-  skipped: 'an annotation tells Flux not to update this Secret, so Chatelaine restarts nothing',
-  shared: 'this file is deployed in several places, so Chatelaine restarts nothing',
-  substituted:
+const handovers: Readonly<Record<HandoverCause, (source: string) => string>> = {
+  unconfirmed: () => 'no deployer is known to apply this file, so Chatelaine restarts nothing',
+  untraced: (unit) =>
+    `${unit} may apply this file, but Chatelaine can’t follow it to its Secret, and so restarts nothing`,
+  generated: (unit) =>
+    `${unit} makes a Secret from this file with a secretGenerator, which Chatelaine can’t follow to the pods`,
+  skipped: () => 'an annotation tells Flux not to update this Secret, so Chatelaine restarts nothing',
+  kept: (setting) =>
+    `the setting ${setting} may make Flux keep the old value, so Chatelaine restarts nothing`,
+  patched: (setting) => `the setting ${setting} may override the new value, so Chatelaine restarts nothing`,
+  shared: () => 'this file is deployed in several places, so Chatelaine restarts nothing',
+  substituted: () =>
     'Flux substitutes this Secret’s values into manifests, and Chatelaine can’t see which workloads get them',
+};
+
+/** Returns a clause. */
+export function describeHandover(cause: HandoverCause, source = ''): string {
+  return handovers[cause](source);
+}
+
+export function isAppliedByHand(cause: HandoverCause | undefined): boolean {
+  return cause === 'unconfirmed' || cause === 'skipped' || cause === 'kept';
+}
+
+/** What a person has to check if a deployer applies the file, and the bot can't tell with what result. */
+export const checksLeft: Readonly<Partial<Record<HandoverCause, string>>> = {
+  untraced:
+    'Check that the Secret has the new value. A generator or plugin, such as KSOPS, usually applies it.',
+  generated:
+    'Check that its workloads have new pods. They restart by themselves if the Secret’s name ends in a hash. Otherwise restart them.',
+  patched: 'Check that the Secret has the new value. If it doesn’t, change or remove that setting.',
 };
 
 type Merge = Pick<ApplyState, 'object' | 'commit' | 'baseBranch'>;

@@ -4,9 +4,10 @@ route:
   routes:
     - matchers: ['job = chatelaine']
       # In a group that already fires, a seal would wait for group_interval.
-      group_by: [alertname, incident]
+      group_by: [alertname, incident, step]
       group_wait: 1s
-      group_interval: 5s
+      # A second replica waits 15 seconds, and a third 30. With a shorter interval, they ring again after the recovery.
+      group_interval: 35s
       receiver: chatelaine-warnings
       routes:
         - matchers: ['alertname = ChatelaineNotice']

@@ -17,7 +17,7 @@ export interface HomelabOptions extends Pick<WorldOptions, 'configuration'> {
 
 export async function startHomelab(
   { program, env: cache }: Pick<Bundle, 'program' | 'env'>,
-  url: string,
+  url: string | readonly string[],
   { hasSlack = false, alerts, configuration: more }: HomelabOptions = {},
 ) {
   const world = await startWorld({ rateLimits: false });

@@ -1,9 +1,13 @@
 /** Tests what reaches the receiver of a real Alertmanager, with the sample routes. Vault and the cluster are mocks. */
 
-import { writeFile } from 'node:fs/promises';
+import { execFile } from 'node:child_process';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { hashSync } from 'bcryptjs';
 import { afterAll, beforeAll, describe, expect, type TestContext, test } from 'vitest';
+import { parse } from 'yaml';
+import { freePort } from '../../playground/free-port.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { makeCertificate } from '../unit/adapters/clients/vault/make-certificate.ts';
 import { type HomelabOptions, startHomelab } from './alertmanager-world.ts';
@@ -42,7 +46,7 @@ async function open({ onTestFinished }: TestContext, options?: HomelabOptions, w
   const first = (status: Notification['status'], holds: (each: Notification) => boolean) =>
     until(async () => all(status, holds)[0] ?? expect.fail(alertmanager.received.map(textOf).join('\n\n')), {
       what: `a ${status} alert`,
-      deadlineMs: 45_000,
+      deadlineMs: 75_000,
     });
   /** Waits until a bot has sent the seal again. */
   async function refreshed() {
@@ -64,6 +68,67 @@ describe.skipIf(whyNoAlertmanager()).concurrent('with a real Alertmanager', () =
     const route = { ...sampleRoutes.route, receiver: 'chatelaine-duplicates' };
     await writeFile(file, JSON.stringify({ ...sampleRoutes, route }));
     await expect(checkWithAmtool(file)).resolves.toBeUndefined();
+  });
+
+  test('the sample AlertmanagerConfig has the same route', async () => {
+    const file = join(import.meta.dirname, '../../manifests/alertmanager/alertmanager-config.yaml');
+    const convert = ({ matchers, routes, receiver, groupBy, groupWait, groupInterval }) => ({
+      matchers: matchers.map(({ name, matchType, value }) => `${name} ${matchType} ${value}`),
+      routes: routes?.map(convert),
+      receiver,
+      group_by: groupBy,
+      group_wait: groupWait,
+      group_interval: groupInterval,
+    });
+    expect(convert(parse(await readFile(file, 'utf8')).spec.route)).toEqual(sampleRoutes.route.routes[0]);
+  });
+
+  test('with a URL from the browser, the doctor names the receivers, and its command finds the route of a seal', async (context) => {
+    const { alertmanager, lab, first } = await open(context);
+    lab.configuration.alerts.alertmanager = {
+      url: `${alertmanager.url}/#/alerts`,
+      labels: { site: 'my home' },
+    };
+    await lab.startBot();
+    await first('firing', saying(/mealie/));
+    const { text } = await lab.cli('doctor --all');
+    expect(text.replace(/\s+/g, ' ')).toMatch(/goes to \S?chatelaine-warnings/);
+    const { stdout } = await promisify(execFile)('sh', ['-c', /amtool config.*/.exec(text)[0]]);
+    expect(stdout.trim()).toBe('chatelaine-critical');
+  });
+
+  test('with two replicas, a seal rings once, and ends once', async ({ onTestFinished }) => {
+    const peers = [await freePort(), await freePort()];
+    const replicas = await Promise.all(
+      peers.map((port) => startAlertmanager(processes, { cluster: { port, peers } })),
+    );
+    const lab = await startHomelab(
+      bundle,
+      replicas.map(({ url }) => url),
+    );
+    onTestFinished(() => Promise.all([lab, ...replicas].map((each) => each.close())));
+    const heard = () =>
+      replicas.flatMap(({ received }) => received.filter(isSeal('critical'))).toSorted((a, b) => a.at - b.at);
+    const hasAll = (path: string, holds: (body) => boolean, what: string) =>
+      until(
+        async () =>
+          (await Promise.all(replicas.map(async ({ url }) => (await fetch(`${url}${path}`)).text()))).every(
+            holds,
+          ),
+        { what, pollMs: 500, deadlineMs: 90_000 },
+      );
+    await hasAll('/api/v2/status', (body) => JSON.parse(body).cluster.status === 'ready', 'the cluster');
+    await lab.startBot();
+    lab.sealAll();
+    await until(async () => heard().length > 0, { what: 'the seal' });
+    lab.unsealAll();
+    // A replica drops a group once it has handled its resolution. Only the app without a value remains.
+    await hasAll(
+      '/metrics',
+      (body) => /^alertmanager_dispatcher_aggregation_groups 1$/m.test(body),
+      'the end',
+    );
+    expect(heard().map(({ status }) => status)).toEqual(['firing', 'resolved']);
   });
 
   test('without Slack, a seal is one alert, which outlives the bot and ends with the unseal', async (context) => {

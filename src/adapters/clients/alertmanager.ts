@@ -22,7 +22,13 @@ const Time = z.codec(z.iso.datetime({ offset: true }), z.number(), {
 
 const Labels = z.record(z.string(), z.string());
 
-const Alerts = z.array(z.object({ labels: Labels, annotations: Labels, startsAt: Time, endsAt: Time }));
+const Alert = z.object({ labels: Labels, annotations: Labels, startsAt: Time, endsAt: Time });
+
+const Alerts = z.array(Alert);
+
+const Receiver = z.object({ name: z.string() }).transform(({ name }) => name);
+
+const ListedAlerts = z.array(Alert.extend({ receivers: z.array(Receiver).catch([]) }));
 
 const timeoutMs = 10_000;
 
@@ -85,7 +91,7 @@ export function connectAlertmanager({
         `${name}=${JSON.stringify(value)}`,
       ]);
       const response = await send(`?${new URLSearchParams(filters).toString()}`, undefined, call);
-      const { data: alerts } = Alerts.safeParse(response.body);
+      const { data: alerts } = ListedAlerts.safeParse(response.body);
       if (alerts === undefined) throw fault('didn’t answer with a list of alerts', advice.address);
       return { alerts, now: Date.parse(response.header('date') ?? '') || clock.now() };
     },

@@ -1,10 +1,7 @@
-/** Connects to the configured Alertmanagers, and checks them for the doctor. */
+/** Connects to the configured Alertmanagers. */
 
 import { connectAlertmanager } from '../../adapters/clients/alertmanager.ts';
-import { attempt } from '../../core/async/interruption.ts';
 import type { Alertmanager } from '../../core/ports/alertmanager.ts';
-import { type DoctorCheck, findingsFor } from '../../core/ports/doctor.ts';
-import { jobLabel } from '../../interfaces/alertmanager/alerts.ts';
 import { readCa, type StartOptions } from './adapters.ts';
 import { proxyFor } from './proxy.ts';
 
@@ -20,23 +17,4 @@ export function openAlertmanagers({ loaded, clock }: Options): readonly Alertman
     clock,
   };
   return [url].flat().map((each) => connectAlertmanager({ ...shared, url: each }));
-}
-
-/** It sends no alert, which could wake someone, so it can't tell whether a route has a receiver. */
-export function createAlertmanagerCheck(options: Options): DoctorCheck {
-  const { ok, fromError } = findingsFor('Alertmanager');
-  return {
-    area: 'Alertmanager',
-    inspect: (call) =>
-      attempt(call, () =>
-        Promise.all(
-          openAlertmanagers(options).map((each) =>
-            attempt(call, async () => {
-              await each.list(jobLabel, call);
-              return ok('Alertmanager answers', `${each.url} lists its alerts. Its routes weren’t tested`);
-            }).recover((error) => fromError('error', error)),
-          ),
-        ),
-      ).recover((error) => [fromError('error', error)]),
-  };
 }

@@ -7,7 +7,7 @@ import type { Notices } from '../../interfaces/alertmanager/notices.ts';
 import { AlertSender } from '../../interfaces/alertmanager/sender.ts';
 import { annotationsOf } from '../../interfaces/alertmanager/text.ts';
 import { formatCommand } from '../../process.ts';
-import { failingMsOf } from '../../setup/config/schema/alerts.ts';
+import { alertLabelsOf, failingMsOf } from '../../setup/config/schema/alerts.ts';
 import { joinReports } from '../../workflows/health/incident-report.ts';
 import { adaptCard } from '../with-vault-cli.ts';
 
@@ -18,13 +18,13 @@ interface Context extends TaskContext {
 }
 
 export function sendToAlertmanagers(context: Context, tasks: readonly BackgroundTask[]): readonly Watcher[] {
-  const { alerts, kubernetes } = context.configuration;
+  const { alerts } = context.configuration;
   const watchers = tasks.filter((each) => 'loops' in each);
   const senders = context.alertmanagers.map(
     (each) =>
       new AlertSender(each, {
         ...context,
-        labels: { namespace: kubernetes.namespace, ...alerts?.alertmanager?.labels },
+        labels: alertLabelsOf(context.configuration),
         failingMs: failingMsOf(alerts),
         reports: () => joinReports(watchers.flatMap((watcher) => watcher.reports?.() ?? [])),
         render: (card, isOver) => annotationsOf(adaptCard(context.productOf, card), formatCommand, isOver),

@@ -25,7 +25,8 @@ export interface Alert {
 }
 
 export interface FiringAlerts {
-  readonly alerts: readonly Alert[];
+  /** `receivers` are those that the routes have chosen for the alert. */
+  readonly alerts: readonly (Alert & { readonly receivers: readonly string[] })[];
   /** Alertmanager's own time. It ignores an earlier end of an alert, unless that is in its past. */
   readonly now: number;
 }

@@ -21,6 +21,11 @@ export interface AlertContext {
 
 export const jobLabel = { job: 'chatelaine' };
 
+/** The labels of a seal, apart from the two IDs. */
+export function sealLabels(configured: AlertLabels): AlertLabels {
+  return { ...configured, ...jobLabel, alertname: 'ChatelaineVault', severity: 'critical', step: 'unseal' };
+}
+
 const noticeName = 'ChatelaineNotice';
 
 /** Threat: an alert expires because the bot has died, and receivers announce that as resolved. */

@@ -1,6 +1,7 @@
 /** Keeps the alerts in one Alertmanager equal to the open incidents, and sends it the notices. */
 
 import type { Call } from '../../core/async/call.ts';
+import { waitAtMost } from '../../core/async/promises.ts';
 import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
@@ -39,6 +40,9 @@ const refreshMs = 30_000;
 
 const retryMs = 3_000;
 
+/** How long an alert waits for Alertmanager's list. */
+const listWaitMs = 1_500;
+
 /** It stores nothing: Alertmanager's own list shows what an earlier pod has sent. Every pod runs one. */
 export class AlertSender {
   readonly #alertmanager: Alertmanager;
@@ -46,6 +50,9 @@ export class AlertSender {
   /** When each notice was first sent, by Alertmanager's clock. */
   readonly #sentNotices = new WeakMap<Notice, number>();
   #sent = '';
+  /** What fired after this pod's last post, and how far Alertmanager's clock was ahead. They stand in for its list. */
+  #firing: readonly Alert[] = [];
+  #aheadMs = 0;
   #dueAt = Number.NEGATIVE_INFINITY;
   #problem: string | undefined;
   /** The incidents whose end was sent. If their alert fires again, another pod sees the problem, and may be right. */
@@ -100,8 +107,28 @@ export class AlertSender {
   }
 
   async #send(call: Call): Promise<void> {
+    const { clock } = this.#options;
+    const listing = this.#alertmanager.list(jobLabel, call);
+    const isListed = await waitAtMost(
+      clock,
+      listWaitMs,
+      listing.then(
+        () => true,
+        () => false,
+      ),
+    );
+    if (isListed !== true) await this.#post(this.#firing, clock.now() + this.#aheadMs, call);
+    const { alerts, now } = await listing;
+    this.#aheadMs = now - clock.now();
+    const reports = await this.#post(alerts, now, call);
+    // Only the list shows whether an earlier pod's alert has yet to be ended.
+    this.#sent = summarise(reports);
+    this.#ended = new Set(reports.incidents.filter(({ isOver }) => isOver).map(idOf));
+  }
+
+  /** Returns the reports that it has sent. */
+  async #post(firing: readonly Alert[], now: number, call: Call): Promise<IncidentReports> {
     const { labels, render, installation, owner } = this.#options;
-    const { alerts: firing, now } = await this.#alertmanager.list(jobLabel, call);
     // Read after the wait, in which this pod may have lost the leadership.
     const [reports, notices] = [this.#options.reports(), this.#options.notices.all];
     const installations = [labelOf(installation() ?? owner), labelOf(owner)] as const;
@@ -112,9 +139,9 @@ export class AlertSender {
       ...notices.flatMap((each) => noticeAlerts(each, this.#sentNotices.get(each), firing, context)),
     ];
     if (alerts.length > 0) await this.#alertmanager.post(alerts, call);
-    this.#sent = summarise(reports);
-    this.#ended = new Set(reports.incidents.filter(({ isOver }) => isOver).map(idOf));
+    this.#firing = alerts.filter(({ endsAt }) => endsAt > now);
     for (const each of notices) this.#sentNotices.set(each, this.#sentNotices.get(each) ?? now);
+    return reports;
   }
 
   #incidentAlerts(

@@ -40,6 +40,8 @@ export interface RealAlertmanager {
 
 interface Options {
   readonly host?: string;
+  /** The port on which it gossips, and those of all replicas. */
+  readonly cluster?: { readonly port: number; readonly peers: readonly number[] };
   /** Alertmanager's settings for TLS and logins, and the CA and the header with which the tests then reach it. */
   readonly web?: object;
 }
@@ -77,7 +79,7 @@ export async function checkWithAmtool(file: string): Promise<void> {
 
 export async function startAlertmanager(
   processes: Processes,
-  { host = '127.0.0.1', web }: Options = {},
+  { host = '127.0.0.1', web, cluster }: Options = {},
 ): Promise<RealAlertmanager> {
   if (program === undefined) throw new Error(`starting Alertmanager: ${whyNoAlertmanager()}`);
   const received: Notification[] = [];
@@ -100,7 +102,8 @@ export async function startAlertmanager(
     `--web.config.file=${file('web.yaml')}`,
     `--storage.path=${file('data')}`,
     `--web.listen-address=${host}:${port}`,
-    '--cluster.listen-address=',
+    `--cluster.listen-address=${cluster ? `${host}:${cluster.port}` : ''}`,
+    ...(cluster?.peers ?? []).map((peer) => `--cluster.peer=${host}:${peer}`),
   ];
   let running: Running | undefined;
   async function start(): Promise<void> {

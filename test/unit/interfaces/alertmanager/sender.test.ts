@@ -19,13 +19,20 @@ function seal(card, since = '2027-01-01T00:00:00.000Z') {
 function openWorld() {
   const firing = new Map();
   const world = { now: Date.parse('2027-01-02'), isDown: false, events: [], pods: [], firing, addPod, pass };
-  const clock = { now: () => world.now, monotonic: () => world.now };
+  const clock = { now: () => world.now, monotonic: () => world.now, sleep };
+  /** Only a list that hangs outlasts a wait. */
+  function sleep() {
+    return world.list === 'hangs' ? Promise.resolve() : new Promise(() => {});
+  }
   const alertmanager = {
     async list() {
       if (world.isDown) throw fault('alertmanager-unreachable', 'is down');
+      if (world.list === 'hangs') await new Promise((resolve) => setImmediate(resolve));
+      if (world.list !== undefined) throw fault('alertmanager-unreachable', 'has no list');
       return { alerts: [...firing.values()], now: world.now };
     },
     async post(alerts) {
+      if (world.isDown) throw fault('alertmanager-unreachable', 'is down');
       for (const alert of alerts) {
         const [key, text] = [
           JSON.stringify(alert.labels),
@@ -84,6 +91,16 @@ test('each outage within one incident notifies, and nothing claims a repair befo
   ]);
   expect(await after(sealed)).toEqual(['start critical: sealed']);
   expect(await after(recovered)).toEqual(['end warning: recovered', 'end critical: recovered']);
+});
+
+test.each(['fails', 'hangs'])('a seal starts and ends although the list %s', async (list) => {
+  const world = openWorld();
+  const pod = world.addPod({ incidents: [seal(sealed)] });
+  world.list = list;
+  expect(await world.pass(60)).toEqual(['start critical: sealed']);
+  expect(pod.sender.problems()).toEqual(['has no list']);
+  pod.incidents = [seal(recovered)];
+  expect(await world.pass(60)).toEqual(['end critical: recovered']);
 });
 
 test('a step that comes up during an outage notifies once more', async () => {

@@ -128,7 +128,7 @@ async function servePage(scene: Scene, port: number): Promise<void> {
       ? ''
       : `Optional: to use the CLI or a script with its bot, run this in another shell:
   export CHATELAINE_CONFIG=${scene.config} TERMINAL_KEYS=${signingKeys.TERMINAL_KEYS}
-To only look at its simulated cluster, without the bot, set KUBECONFIG=${scene.kubeconfig}\n`;
+To point the CLI at its simulated cluster, without the bot, set KUBECONFIG=${scene.kubeconfig} (kubectl can't use it)\n`;
   process.stdout.write(`The playground is at ${page.url}\n${cli}Press Ctrl-C to stop it.\n`);
   await stopSignal();
   await page.close();

@@ -62,6 +62,8 @@ export interface VaultStatus {
   readonly session: VaultSession;
   readonly stores: readonly Store[];
   readonly secrets: readonly SyncedSecret[];
+  /** The failing ExternalSecrets that the user may see. */
+  readonly failing: readonly SyncedSecret[];
   readonly staleCacheNotes: readonly string[];
   /** The clusters that use this Vault, but that the bot can't watch right now. */
   readonly unreachable?: readonly string[] | undefined;

@@ -25,6 +25,38 @@ export function findUnwatchedPeers(raft: RaftStatus, nodes: readonly Node[]): re
   return raft.peers.length > nodes.length ? unmatched : [];
 }
 
+/** The configured nodes that don't answer, and aren't Raft members. That is only known if every member has a configured name. */
+export function findFormerPeers(
+  raft: RaftStatus,
+  nodes: readonly (Node & Pick<Replica, 'state' | 'certificate' | 'needsTls'>)[],
+): readonly string[] {
+  if (raft.state === 'unknown' || raft.peers.length === 0) return [];
+  const members = raft.peers.map(({ name }) => nodes.find((node) => namesOf(node).includes(name)));
+  if (members.includes(undefined)) return [];
+  return nodes
+    .filter((each) => each.state === 'unreachable' && !members.includes(each))
+    .filter(({ certificate, needsTls }) => certificate === undefined && !needsTls)
+    .map(({ name }) => name);
+}
+
+export function formerPeerAdvice(
+  names: readonly string[],
+  otherVault: string | undefined,
+): readonly Inline[] {
+  const [are, them] = [plural(names.length, 'is', 'are'), plural(names.length, 'it', 'them')];
+  return [
+    `${listInProse(names)} ${are} not in Vault’s Raft cluster. If you removed ${them} on purpose, delete ${them} from `,
+    ...nodeListSetting(otherVault),
+    ' in Chatelaine’s configuration. Otherwise, see docs/runbooks/lost-node.md.',
+  ];
+}
+
+function nodeListSetting(otherVault: string | undefined): readonly Inline[] {
+  return otherVault === undefined
+    ? [{ code: 'vault.replicas' }]
+    : [{ code: 'replicas' }, ` for Vault ${otherVault}`];
+}
+
 function hostOf(address: string): string {
   return URL.parse(address)?.hostname ?? '';
 }
@@ -51,13 +83,9 @@ export function listingAdvice(
   nodes: readonly Node[],
   otherVault: string | undefined,
 ): readonly Inline[] {
-  const setting: readonly Inline[] =
-    otherVault === undefined
-      ? [{ code: 'vault.replicas' }]
-      : [{ code: 'replicas' }, ` for Vault ${otherVault}`];
   return [
     `Chatelaine can’t see whether ${listInProse(peers.map(({ name }) => name))} ${plural(peers.length, 'is', 'are')} sealed. In its configuration, add to `,
-    ...setting,
+    ...nodeListSetting(otherVault),
     ...peers.flatMap(({ name }, index): Inline[] => [
       index === 0 ? ': ' : ' and ',
       { code: `{ name: ${name}, address: ${guessAddress(name, nodes)} }` },

@@ -57,7 +57,7 @@ export const hiddenSealAdvice: readonly Inline[] = [
 ];
 
 export const noLeaderAdvice =
-  'The nodes are unsealed, but haven’t elected a leader. They have likely lost their quorum: check that they can reach each other on the cluster port (8201 by default), and that their storage works. See docs/runbooks/lost-quorum.md.';
+  'The nodes are unsealed, but haven’t elected a leader yet. After an unseal, that can take half a minute. If it takes longer, they have likely lost their quorum: check that they can reach each other on the cluster port (8201 by default), and that their storage works. See docs/runbooks/lost-quorum.md.';
 
 const auditRunbook = 'See docs/runbooks/failing-vault.md.';
 

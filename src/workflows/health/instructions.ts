@@ -4,6 +4,7 @@ import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Inline, Text } from '../../core/cards/card.ts';
 import { shell } from '../../core/cards/shell-command.ts';
 import type { Actor } from '../../core/names/names.ts';
+import { formerPeerAdvice } from '../../core/ports/raft-members.ts';
 import {
   podTarget,
   type Replica,
@@ -30,7 +31,7 @@ import {
   removedAdvice,
 } from '../../core/ports/vault-nodes.ts';
 import { listInProse, plural } from '../../core/text.ts';
-import { canBeUnsealed, needsUnsealKeys } from './seal-state.ts';
+import { canBeUnsealed, isWorking, needsUnsealKeys } from './seal-state.ts';
 import { autoUnsealLine, sealedNamespaceOf } from './wording.ts';
 
 export function lastCheckLines(fault: VaultFault | undefined): readonly string[] {
@@ -49,6 +50,10 @@ export interface AdviceOptions {
   readonly stopCommands?: readonly Text[] | undefined;
   /** Set if an outage of the API server explains a refused login. */
   readonly lacksApiServer?: boolean;
+  /** The unreachable nodes that Raft doesn't list. */
+  readonly formerPeers?: readonly string[];
+  /** The Vault's name, unless it is the main one. */
+  readonly otherVault?: string | undefined;
 }
 
 /** Says who has to do what first, with the exact command. */
@@ -71,18 +76,32 @@ export function instructions(
     ];
   }
   if (sealedNamespaceOf(replicas) !== undefined) return [[...names, unsealNamespaceAdvice]];
+  return nodeLines(replicas, { names, people: people.length }, options);
+}
+
+function nodeLines(all: readonly BrokenReplica[], holders: Holders, options: AdviceOptions): readonly Text[] {
+  const { addresses, formerPeers = [], otherVault } = options;
+  const replicas = all.filter(({ name }) => !formerPeers.includes(name));
+  const former = formerPeers.length === 0 ? [] : [formerPeerAdvice(formerPeers, otherVault)];
+  if (former.length > 0 && replicas.every(isWorking)) return former;
   return [
     ...stopSyncLines(replicas, options),
-    ...(unsealLines(replicas, { names, people: people.length }, addresses) ??
-      adviceWithoutKeys(replicas, names, addresses)),
+    ...(unsealLines(replicas, holders, addresses) ?? adviceWithoutKeys(replicas, holders.names, addresses)),
     ...deadNodeLines(replicas, addresses),
+    ...former,
   ];
+}
+
+/** The mentions of the key holders, and their number. */
+interface Holders {
+  readonly names: readonly Inline[];
+  readonly people: number;
 }
 
 /** Returns undefined if no node is waiting for unseal keys. */
 function unsealLines(
   replicas: readonly BrokenReplica[],
-  { names, people }: { readonly names: readonly Inline[]; readonly people: number },
+  { names, people }: Holders,
   addresses: Addresses,
 ): readonly Text[] | undefined {
   const [first, ...others] = replicas

@@ -1,6 +1,6 @@
 /** Shows the pull requests that are still waiting, in `status` and on the to-do list. */
 
-import type { Call } from '../../core/async/call.ts';
+import { type Call, within } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import type { Link, Text } from '../../core/cards/card.ts';
 import type { Section } from '../../core/cards/sections.ts';
@@ -48,13 +48,36 @@ export async function findWaitingPullRequests(
     const applyOf = async ({ id, merged }: ProposalRecord): Promise<JournalState> =>
       merged === undefined ? 'missing' : readJournalState(records, idAfterMerge(id), call);
     const wanted = visibleProposals(viewer, actor, readable).filter(isWanted);
-    const found = await Promise.all(wanted.map(async (each) => pullRequestOf(each, await applyOf(each))));
+    const unchecked = await findGitProblem(viewer, wanted);
+    const found = await Promise.all(
+      wanted.map(async (each) => pullRequestOf(each, await applyOf(each), unchecked)),
+    );
     return { found: found.flat().toSorted((a, b) => a.number - b.number) };
   }).recover(({ problem }) => ({ found: [], problem }));
 }
 
+const gitTimeoutMs = 3_000;
+
+/** A record only follows its pull request while the bot can read that, so this asks the Git host for one of them. */
+async function findGitProblem(
+  { gitHost, call }: Viewer,
+  records: readonly ProposalRecord[],
+): Promise<string | undefined> {
+  const open = records.find(({ progress }) => progress.proposal && !progress.closed && !progress.merged);
+  const number = open?.progress.proposal?.number;
+  if (gitHost === undefined || number === undefined) return undefined;
+  return attempt(call, async (): Promise<string | undefined> => {
+    await within(call, gitTimeoutMs, 'asking the Git host', (limited) => gitHost.proposal(number, limited));
+    return undefined;
+  }).recover(({ code, problem }) => (code === 'forge-missing' ? undefined : problem));
+}
+
 /** The record stays until the operation that applies the merge has ended, whose state is `apply`. */
-function pullRequestOf(record: ProposalRecord, apply: JournalState): WaitingPullRequests['found'] {
+function pullRequestOf(
+  record: ProposalRecord,
+  apply: JournalState,
+  gitProblem: string | undefined,
+): WaitingPullRequests['found'] {
   const { progress, merged } = record;
   const { proposal, target, approval, closed } = progress;
   if (proposal === undefined || closed === true || apply === 'closed') return [];
@@ -62,15 +85,17 @@ function pullRequestOf(record: ProposalRecord, apply: JournalState): WaitingPull
   const beforeMerge = isApproved ? 'merge' : 'approval';
   const afterMerge = merged === undefined ? 'attention' : 'values';
   const waitsFor = progress.merged === undefined ? beforeMerge : afterMerge;
-  const lines = linesAbout(record, proposal.number, describeState(record, waitsFor, apply));
+  const lines = linesAbout(record, proposal.number, describeState(record, waitsFor, apply, gitProblem));
   return [{ ...proposal, target, waitsFor, lines, withheld: withheldKeys(record) }];
 }
 
 function describeState(
-  { sources }: ProposalRecord,
+  { sources, progress }: ProposalRecord,
   waitsFor: keyof typeof states,
   apply: JournalState,
+  gitProblem: string | undefined,
 ): string {
+  if (gitProblem !== undefined && progress.merged === undefined) return `can’t be checked: ${gitProblem}`;
   const needsNoValue = apply === 'open' || userProvidedNames(sources).length === 0;
   return waitsFor === 'values' && needsNoValue
     ? 'is merged, and has yet to be verified in the cluster'

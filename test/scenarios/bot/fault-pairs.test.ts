@@ -121,6 +121,7 @@ class Night {
 
   async turn(outage: Outage, isOn: boolean): Promise<void> {
     const { turn, act, refresh } = this.#playground;
+    if (this.#isOn(outage.id) === isOn) return;
     const others = this.#active.filter((each) => each !== outage);
     this.#active = isOn ? [...others, outage] : others;
     if (outage.seals === undefined) await turn(outage.id, isOn);
@@ -289,8 +290,9 @@ test.each([
 
 test('a secret without a value is no victim of a seal, and doesn’t hold up its all-clear', () =>
   inWatchedPlayground({ pods: 1, isMealieBroken: true }, async (playground) => {
-    const { killBots, startBots, alerts } = playground;
+    const { killBots, startBots, alerts, home } = playground;
     const night = new Night(playground);
+    expect((await home()).join()).not.toContain('synced again');
     // A bot that starts during the seal can't tell the older failure by its time.
     await killBots();
     await night.turn(sealed, true);
@@ -298,6 +300,7 @@ test('a secret without a value is no victim of a seal, and doesn’t hold up its
     await night.expectCovered();
     const seal = (): Alert => alerts().find(({ text }) => /^\S+ Vault/.test(text));
     expect(seal().text).toContain('1 ExternalSecret is failing, likely as a result');
+    expect((await home()).join()).not.toContain('No tasks found');
     await night.turn(sealed, false);
     await passSeconds(20);
     expect(seal().state).toBe('success');

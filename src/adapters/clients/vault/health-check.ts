@@ -112,13 +112,36 @@ export class HealthCheck {
     });
     if (notStored !== undefined || probe.result === 'outdated')
       return this.#checkRenewal(notStored, loginCause);
-    if (probe.result !== 'refused' && (!testsLogin || session.loggedInAt >= began)) return undefined;
+    const unwritable = probe.result === 'read' ? await this.#checkStorage() : undefined;
+    return unwritable ?? this.#checkLogin(probe.result, testsLogin && session.loggedInAt < began, loginCause);
+  }
+
+  /** Tests a write with a token that can't be renewed. A person's token must not write. */
+  async #checkStorage(): Promise<VaultFault | undefined> {
+    const { session, auth } = this.#options;
+    if (auth.kind === 'own-token') return undefined;
+    const store = (signal: AbortSignal): Promise<void> => session.probeStorage(signal);
+    const failure = await this.#errorOf((signal) => store(signal).catch(() => store(signal)));
+    // A policy that denies the wrapped response says nothing about storage.
+    if (failure === undefined || failure.status === 403) return undefined;
+    const fault = await this.#explain(failure, 'writes-failing');
+    this.#failsWrites ||= fault.cause === 'writes-failing';
+    return fault;
+  }
+
+  async #checkLogin(
+    probed: Awaited<ReturnType<Session['probe']>> | undefined,
+    isDue: boolean,
+    loginCause: VaultFault['cause'],
+  ): Promise<VaultFault | undefined> {
+    const { session, auth } = this.#options;
+    if (probed !== 'refused' && !isDue) return undefined;
     // If this token can't be renewed, keep the new one, which perhaps can.
-    const keepsToken = probe.result === 'read' && auth.kind === 'kubernetes';
+    const keepsToken = probed === 'read' && auth.kind === 'kubernetes';
     const refused = await this.#errorOf((signal) =>
       keepsToken ? session.logInAgain(signal) : this.#logIn(signal),
     );
-    return refused && this.#explain(refused, loginCause, probe.result === 'stored');
+    return refused && this.#explain(refused, loginCause, probed === 'stored');
   }
 
   /** A person's token is only looked up, and must not write. More requests would only worsen a rate limit. */

@@ -19,10 +19,11 @@ import type { OwnCauses } from '../resync/own-causes.ts';
 import { CutOffStandbys } from './cut-off.ts';
 import { debounceReplicas, emptyPollHistory } from './debounce.ts';
 import { type EvidenceOptions, type ServiceEvidence, VaultEvidence } from './evidence.ts';
+import { FormerPeers } from './former-peers.ts';
 import type { Observation } from './incidents.ts';
 
 export interface VaultSources {
-  readonly vault: Pick<Vault, 'replicas' | 'fault'>;
+  readonly vault: Pick<Vault, 'replicas' | 'fault' | 'raft'>;
   readonly cluster: Pick<Cluster, 'health'>;
   readonly secretSync: Pick<SecretSync, 'externalSecrets'>;
   readonly ownCauses: () => OwnCauses;
@@ -41,6 +42,7 @@ export class VaultObserver {
   /** The configured URL of each node, by name. */
   readonly addresses = new Map<string, string>();
   readonly evidence: VaultEvidence;
+  readonly formerPeers: FormerPeers;
   readonly restarts = new ShortRestarts();
   readonly #options: VaultSources;
   readonly #cutOff = new CutOffStandbys();
@@ -57,6 +59,7 @@ export class VaultObserver {
   constructor(options: VaultSources & Pick<EvidenceOptions, 'apiServerOutage'>) {
     this.#options = options;
     this.#confirmMs = Math.min(maxConfirmMs, options.failingMs / 4);
+    this.formerPeers = new FormerPeers(options.vault, options.clock);
     this.evidence = new VaultEvidence({ ...options, confirmMs: this.#confirmMs });
   }
 
@@ -82,6 +85,7 @@ export class VaultObserver {
         : await this.#testService(answers, open?.severity === 'emergency', signal);
     const { history, replicas, unconfirmed, silentMs } = debounceReplicas(this.#history, answers, timing);
     this.#history = history;
+    this.formerPeers.note(answers, state, signal);
     this.#wasWorking = unconfirmed.length === 0 && evidence === 'working';
     return {
       at: clock.now(),

@@ -170,7 +170,7 @@ export class HomePages implements Homes {
     });
     const apps = appNotes(overviews);
     const more = tasks.length - maxTasks;
-    const headline = taskHeadline(tasks, isCalm ? closed : undefined);
+    const headline = taskHeadline(tasks, isCalm ? closed : undefined, work);
     const lines = [
       ...(more > 0 ? [`And ${more} more.`] : []),
       ...apps.lines,
@@ -267,11 +267,15 @@ export class HomePages implements Homes {
   }
 }
 
-function taskHeadline(tasks: readonly Task[], closed: Closed | undefined): Pick<Card, 'state' | 'title'> {
+function taskHeadline(
+  tasks: readonly Task[],
+  closed: Closed | undefined,
+  work: HomeWork | undefined,
+): Pick<Card, 'state' | 'title'> {
   if (tasks.length === 0)
     return closed
       ? { state: 'success', title: 'Nothing needs your attention' }
-      : { state: 'info', title: 'No tasks found' };
+      : { state: 'info', title: work?.isComplete ? 'No tasks found' : 'Couldn’t check for tasks' };
   return {
     state: tasks.some(({ isUrgent }) => isUrgent) ? 'warning' : 'waiting',
     title: `${count(tasks.length, 'task')} ${plural(tasks.length, 'needs', 'need')} your attention`,

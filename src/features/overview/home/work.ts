@@ -6,6 +6,7 @@ import { mapInTurns } from '../../../core/async/map-in-turns.ts';
 import type { Card, Text } from '../../../core/cards/card.ts';
 import type { SyncedSecret, SyncFailure } from '../../../core/ports/secret-sync.ts';
 import { secretsIn } from '../../../engine/permissions/visible-secrets.ts';
+import { hasNeverSynced } from '../../../keys/selection/missing.ts';
 import type { Task } from '../../../workflows/review/home.ts';
 import { buttonsOf, mayWorkOn } from '../../../workflows/todo/actions.ts';
 import { hasLeader, isVaultDown } from '../../../workflows/todo/health.ts';
@@ -86,6 +87,8 @@ export async function readHomeWork(
 
 /** External Secrets keeps reporting an outage until its next attempt, so a green card would contradict it. */
 export function qualifyHealthyVault(card: Card, work: HomeWork | undefined): Card {
-  if (card.state !== 'success' || !work?.failing.some(({ failure }) => failure?.bySeal)) return card;
+  const mayBeLeftOver = ({ failure, readers }: WorkItem): boolean =>
+    failure?.bySeal === true && !readers.every(hasNeverSynced);
+  if (card.state !== 'success' || !work?.failing.some(mayBeLeftOver)) return card;
   return { ...card, state: 'info', title: 'Vault is available, but not every secret has synced again' };
 }

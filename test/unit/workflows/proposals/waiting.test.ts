@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { CommandReply } from '../../../../src/core/cards/card.ts';
+import { fault } from '../../../support/fake-vault.ts';
 import { type GitHarness, openGitHarness } from '../../../support/git-harness.ts';
 import { grant, shownText, stranger } from '../../../support/harness.ts';
 
@@ -28,6 +29,15 @@ describe('a pull request that is waiting', () => {
       const { card, facts } = await answer(await proposed(), `secret status ${name}`);
       expect(card).toMatchObject({ title: 'media/jellyseerr hasn’t been created yet', links: [link] });
       expect(facts?.()).toEqual({ error: before.facts?.().error, pullRequests });
+    },
+  );
+
+  test.each(['secret status media/jellyseerr', 'secret todo'])(
+    '%s says if it can’t be checked',
+    async (line) => {
+      const harness = await proposed();
+      harness.gitHost.proposal = () => Promise.reject(fault('forge-denied', 'the token has expired'));
+      expect(shownText(await harness.ask(line))).toMatch(/#1 .* can’t be checked: the token has expired/);
     },
   );
 

@@ -212,3 +212,12 @@ test.each([
     expect((await vault.fault(call))?.cause).toBe(cause);
   },
 );
+
+test.each([
+  [307, 'writes-failing'],
+  [403, undefined],
+])('with a token that isn’t renewed, a wrapped response that gets %d means %s', async (wrapped, cause) => {
+  const statuses = { 'renew-self': 403, 'capabilities-self': wrapped };
+  const vault = await openScripted((endpoint) => statuses[endpoint] ?? 200);
+  expect((await vault.fault(call))?.cause).toBe(cause);
+});

@@ -2,13 +2,21 @@ import { describe, expect, test } from 'vitest';
 import type { RaftStatus } from '../../../../../src/core/ports/vault.ts';
 import { isoTime, newIncident } from '../../../../../src/workflows/health/incident.ts';
 import { restartRecord } from '../../../../../src/workflows/health/restarts.ts';
+import { externalSecret } from '../../../../support/fake-cluster.ts';
 import { openHarness, shownText } from '../../../../support/harness.ts';
 import { wordsOf } from '../../../../support/read-card.ts';
 import { putSigned } from '../../../../support/records.ts';
 
+/** In the harness, security/dex fails. */
+function openHealthyHarness() {
+  const harness = openHarness();
+  harness.cluster.external.delete('security/dex');
+  return harness;
+}
+
 describe('vault status', () => {
   test('shows each node, the login and the stores', async () => {
-    const harness = openHarness();
+    const harness = openHealthyHarness();
     harness.cluster.pointing = [
       {
         kind: 'ClusterSecretStore',
@@ -35,8 +43,8 @@ describe('vault status', () => {
         vault-2  sealed (1 of 3 keys)
         Login: as kubernetes, role chatelaine
         Raft: 2 peers, 2 voters; can’t tolerate a node failure
-        ClusterSecretStore vault is Ready. It is used by 8 ExternalSecrets
-        8 ExternalSecrets overdue for a sync
+        ClusterSecretStore vault is Ready. It is used by 7 ExternalSecrets
+        7 ExternalSecrets overdue for a sync
         Versions: 2.3.1
         How to unseal: /vault unseal
         Request ID
@@ -48,7 +56,7 @@ describe('vault status', () => {
     [1, 'info', 'Vault is up, but vault-0 keeps restarting'],
     [25, 'success', 'Vault is up'],
   ])('is no warning %i hours after the last restart of a loop', async (hours, state, title) => {
-    const harness = openHarness();
+    const harness = openHealthyHarness();
     const at = Date.now() - hours * 3_600_000;
     const loop = { ...newIncident(1, at), node: 'vault-0', at: isoTime(at), restarts: 3 };
     const { name } = restartRecord;
@@ -56,8 +64,31 @@ describe('vault status', () => {
     expect(await harness.ask('vault status')).toMatchObject({ state, title });
   });
 
+  test.each([
+    ['has synced before', '2026-01-01T00:00:00Z', 'info'],
+    ['is new', undefined, 'success'],
+  ])('names a failing ExternalSecret that %s', async (_, refreshTime, state) => {
+    const harness = openHealthyHarness();
+    const ready = { status: 'False', reason: 'SecretSyncedError', message: '' };
+    harness.cluster.add(
+      externalSecret('media/denied', ['a#b'], { ready, refreshTime, syncedResourceVersion: undefined }),
+    );
+    const card = await harness.ask('vault status');
+    expect(card.state).toBe(state);
+    expect(shownText(card)).toContain('Failing: media/denied');
+  });
+
+  test('names the setting to change for an unreachable node that Raft doesn’t list', async () => {
+    const harness = openHealthyHarness();
+    const node = { name: 'vault-2', address: 'http://vault-2:8200', state: 'unreachable' };
+    harness.vault.seen = [...harness.vault.seen, node];
+    expect(shownText(await harness.ask('vault status'))).toMatch(
+      /vault-2 is not in.*delete it from .?vault\.replicas/,
+    );
+  });
+
   test('succeeds if all nodes are healthy, and fails if none is active', async () => {
-    const harness = openHarness();
+    const harness = openHealthyHarness();
     expect((await harness.ask('vault status')).state).toBe('success');
     harness.vault.seen = harness.vault.seen.map((each) => ({
       ...each,
@@ -108,7 +139,7 @@ describe('vault status', () => {
       'vault-1 is unsealed, but is not a Raft peer. It must rejoin the cluster.',
     ],
   ])('%s is a warning', async (_what, raft, words) => {
-    const harness = openHarness();
+    const harness = openHealthyHarness();
     harness.vault.raftView = raft;
     const card = await harness.ask('vault status');
     expect(card.state).toBe('warning');
@@ -123,7 +154,7 @@ describe('vault status', () => {
       'vault-1 is sealed',
     ],
   ] as const)('doesn’t call a sealed standby up to date or behind if %s', async (_, others, words) => {
-    const harness = openHarness();
+    const harness = openHealthyHarness();
     harness.vault.seen = [...harness.vault.seen.slice(0, 1), ...others];
     harness.vault.raftView = {
       state: 'known',
@@ -141,7 +172,7 @@ describe('vault status', () => {
   });
 
   test('mentions unknown peers without a warning', async () => {
-    const harness = openHarness();
+    const harness = openHealthyHarness();
     harness.vault.raftView = { state: 'unknown', why: 'Vault’s storage is not Raft' };
     const card = await harness.ask('vault status');
     expect(card.state).toBe('success');
@@ -149,7 +180,7 @@ describe('vault status', () => {
   });
 
   test('ignores Raft IDs that differ from the node names', async () => {
-    const harness = openHarness();
+    const harness = openHealthyHarness();
     harness.vault.raftView = {
       state: 'known',
       mayLose: 1,
@@ -159,7 +190,7 @@ describe('vault status', () => {
   });
 
   test('reports a failed login and a broken watch', async () => {
-    const harness = openHarness();
+    const harness = openHealthyHarness();
     harness.vault.login = {
       state: 'failing',
       method: 'kubernetes',
@@ -175,7 +206,7 @@ describe('vault status', () => {
 });
 
 test('isn’t green while Raft has a member that the configuration doesn’t list', async () => {
-  const harness = openHarness();
+  const harness = openHealthyHarness();
   harness.vault.seen = [{ ...harness.vault.seen[0], address: 'http://vault-0.vault-internal:8200' }];
   const card = await harness.ask('vault status');
   expect(card).toMatchObject({

@@ -1,10 +1,10 @@
 # The bundled bot on a small image. It runs as a non-root user, and needs no writable directory.
 # The worker's Job uses the same image, and runs /app/worker.js instead of the entry point.
 # Run it with a read-only root file system; it keeps no state of its own.
-# Base images are pinned: a tag can be moved to another image. Renovate and Dependabot raise tag and digest together; by
-# hand `docker buildx imagetools inspect NAME:TAG` shows the digest of today.
+# Both base images must have a Node.js that `engines` in package.json allows, or the bot refuses to start. Distroless has no
+# tag for a Node.js release, so build with --pull. Before you pin a digest, run `node --version` in that image.
 # What is built here is the same for every processor, so it is built on the one at hand.
-FROM --platform=$BUILDPLATFORM node:26.13.0-trixie-slim@sha256:5adad64f9a1fca2d51972caa65983634c8a774eb300d72b20f7f2a0f60368072 AS build
+FROM --platform=$BUILDPLATFORM node:26.15.1-trixie-slim AS build
 # The bundle hides which packages are in it: the list of a release (SBOM) is made of this stage, too.
 ARG BUILDKIT_SBOM_SCAN_STAGE=true
 WORKDIR /src
@@ -18,7 +18,7 @@ COPY src ./src
 RUN node scripts/build.ts
 
 # Some versions of Podman and Buildah pick the wrong platform for a later stage unless it names one.
-FROM --platform=$TARGETPLATFORM gcr.io/distroless/nodejs26-debian13:nonroot@sha256:1d736cf8b5716c07a245301f92717143215d248fd55771ee1936ef4b3302e531
+FROM --platform=$TARGETPLATFORM gcr.io/distroless/nodejs26-debian13:nonroot
 WORKDIR /app
 COPY --from=build /src/dist/ ./
 COPY LICENSE /

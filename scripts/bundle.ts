@@ -3,7 +3,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
-import { version } from '../src/version.ts';
+import { minNode, version } from '../src/version.ts';
 
 export const root: string = join(import.meta.dirname, '..');
 
@@ -154,14 +154,14 @@ const excludeTests: Plugin = {
 };
 
 /**
- * Replaces src/version.ts with a constant, so that the bundle contains the version but not the rest of package.json.
+ * Replaces src/version.ts with constants, so that the bundle doesn't contain the rest of package.json.
  */
 export const inlineVersion: Plugin = {
   name: 'inline version',
   setup(bundler) {
     bundler.onLoad({ filter: /version\.ts$/ }, ({ path }) =>
       path === join(root, 'src', 'version.ts')
-        ? { contents: `export const version = '${version}';` }
+        ? { contents: `export const version = '${version}', minNode = '${minNode}';` }
         : undefined,
     );
   },

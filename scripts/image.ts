@@ -33,7 +33,7 @@ const listNodes = 'kubectl get nodes -L kubernetes.io/arch';
 
 const usage = `Usage: npm run image -- [NAME] [--platform PLATFORM]
 PLATFORM is one platform, such as linux/amd64 or linux/arm64. To see your nodes' architecture, run: ${listNodes}
-For nodes of both kinds, run: docker buildx build --platform linux/amd64,linux/arm64 --tag NAME --push .`;
+For nodes of both kinds, run: docker buildx build --platform linux/amd64,linux/arm64 --pull --tag NAME --push .`;
 
 function fail(exitCode: number, ...lines: readonly string[]): never {
   console.error(lines.join('\n'));
@@ -96,7 +96,10 @@ function build(engine: Engine, request: Request): void {
   console.log(`Building ${name} with ${program} for ${platform ?? 'its default platform'}.`);
   const flags = platform === undefined ? [] : ['--platform', platform];
   const folder = join(import.meta.dirname, '..');
-  const { status } = spawnSync(program, ['build', '--tag', name, ...flags, folder], { stdio: 'inherit' });
+  // A cached base image may have a Node.js that is too old.
+  const { status } = spawnSync(program, ['build', '--pull', '--tag', name, ...flags, folder], {
+    stdio: 'inherit',
+  });
   if (status !== 0) fail(status ?? 1, `Couldn’t build ${name}.`, ...adviseAfterFailure(engine, request));
 }
 

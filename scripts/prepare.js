@@ -4,7 +4,7 @@
  */
 
 import { spawnSync } from 'node:child_process';
-import { existsSync, lstatSync, mkdirSync, realpathSync, unlinkSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, unlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 const { env } = process;
@@ -52,8 +52,9 @@ function prepare() {
   // Do nothing during the inner `npm install` that npm runs in its temporary Git clone. npm runs this script again
   // afterwards.
   if (env._PACOTE_NO_PREPARE_ !== undefined && env.CHATELAINE_PREPARING === undefined) return 0;
-  if (Number.parseInt(process.versions.node, 10) < 26)
-    return fail(`Chatelaine requires Node.js 26 or later, but this is ${process.versions.node}.`);
+  const minNode = JSON.parse(readFileSync('package.json', 'utf8')).engines.node.replace('>=', '');
+  if (process.versions.node.localeCompare(minNode, 'en', { numeric: true }) < 0)
+    return fail(`Chatelaine requires Node.js ${minNode} or later, but this is ${process.versions.node}.`);
   removeLinkToTemporaryClone();
   if (existsSync('node_modules/esbuild')) return runNode(['scripts/build.ts', '--playground']);
   if (env.CHATELAINE_PREPARING === undefined && env.npm_command !== 'ci') return installAndBuild();

@@ -7,17 +7,14 @@
  */
 
 import { existsSync } from 'node:fs';
-import { version } from './version.ts';
+import { minNode, version } from './version.ts';
 
 /** The text of `chatelaine --help`. The build generates it from the command schemas. */
 declare const OVERVIEW_HELP: string;
 
-const minNode = 26;
-
 function launch(args: readonly string[]): void {
-  const running = Number.parseInt(process.versions.node, 10);
   const line = args.join(' ');
-  if (running < minNode)
+  if (process.versions.node.localeCompare(minNode, 'en', { numeric: true }) < 0)
     fail(`Node.js ${minNode} or later is required, but this is ${process.versions.node}.`);
   else if (['--help', '-h', 'help'].includes(line)) print(OVERVIEW_HELP);
   else if (['--version', 'version'].includes(line)) print(`chatelaine ${version}\n`);

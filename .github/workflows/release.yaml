@@ -30,7 +30,7 @@ jobs:
         with: { persist-credentials: false }
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         # Don't use a cache, because another workflow could have tampered with it.
-        with: { node-version: 26, package-manager-cache: false }
+        with: { node-version: 26, check-latest: true, package-manager-cache: false }
       - run: npm ci
       # This empties dist/, so it must run before the release files are written there.
       # package.json is private, so that nobody publishes a clone by accident. Provenance requires the repository's URL.
@@ -135,7 +135,7 @@ jobs:
       id-token: write # npm trusts this workflow's identity, so there is no token
     steps:
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
-        with: { node-version: 26, package-manager-cache: false }
+        with: { node-version: 26, check-latest: true, package-manager-cache: false }
       # Anyone with write access can replace a release's files, so check that this is the one that was built above.
       - name: Publish the CLI to npm
         run: |

@@ -36,7 +36,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { persist-credentials: false, fetch-depth: 0 }
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
-        with: { node-version: 26, cache: npm }
+        with: { node-version: 26, check-latest: true, cache: npm }
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         if: matrix.servers
         with: { go-version: 1.27.5, cache: false }
@@ -80,8 +80,7 @@ jobs:
           } >> "$GITHUB_ENV"
         env:
           GH_TOKEN: ${{ github.token }}
-      # The completion scripts are tested in these shells.
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends zsh fish mariadb-server-core mariadb-client-core
+      - run: sudo .ci/packages
       # The daily run and a release have no base. Neither has a first push, and a forced push may have dropped it.
       - name: Choose the tests
         run: |
@@ -118,7 +117,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { persist-credentials: false }
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
-        with: { node-version: 26 }
+        with: { node-version: 26, check-latest: true }
       - run: npm audit --omit=dev
   image:
     name: Image
@@ -128,11 +127,11 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { persist-credentials: false }
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
-        with: { node-version: 26, cache: npm }
+        with: { node-version: 26, check-latest: true, cache: npm }
       - run: npm ci
       - run: npm run image -- chatelaine:test
-      # The launcher answers a plain `help` without loading the program. Without settings, the bot and the worker start,
-      # say what is missing, and fail. The default shell has no `pipefail`, so grep decides the result.
+      # The launcher refuses a Node.js that `engines` excludes, so the first line also checks the base image's. Without settings,
+      # the bot and the worker start, say what is missing, and fail. The default shell has no `pipefail`, so grep decides the result.
       - name: Start the CLI, the bot and the worker in the image
         run: |
           docker run --rm --read-only --cap-drop ALL chatelaine:test secret --help

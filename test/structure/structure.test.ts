@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import { minNode } from '../../src/version.ts';
 import { commandCases } from '../real/command-cases.ts';
 import {
   circles,
@@ -85,9 +86,9 @@ describe('the structure', () => {
     expect(showsShellProgram(sourceOf('src/x.ts', `const shown = '${text}';`))).toBe(true);
   });
 
-  test('base images are pinned by digest', () => {
-    const images = readFileSync('Dockerfile', 'utf8').match(/^FROM .*/gm) ?? ['none'];
-    expect(images.filter((each) => !/@sha256:[0-9a-f]{64}\b/.test(each))).toEqual([]);
+  test('the image is built with a Node.js that `engines` allows', () => {
+    const [, tag] = /^FROM .* node:([\d.]+)-/m.exec(readFileSync('Dockerfile', 'utf8'));
+    expect(tag.localeCompare(minNode, 'en', { numeric: true })).toBeGreaterThanOrEqual(0);
   });
 
   test('each name is exported by only one domain file', () => {

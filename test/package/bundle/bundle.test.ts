@@ -118,11 +118,11 @@ describe('the bundle', () => {
     expect(text).not.toMatch(/U0ROBIN|vitest|fast-check|sourceMappingURL/);
   });
 
-  test('prints one line on an older Node.js', async () => {
-    const preload = `data:text/javascript,Object.defineProperty(process.versions,'node',{value:'24.24.0'})`;
+  test.for(['24.24.0', '26.9.0', '26.15.0'])('prints one line on Node.js %s', async (node) => {
+    const preload = `data:text/javascript,Object.defineProperty(process.versions,'node',{value:'${node}'})`;
     const { code, err } = await run(['--import', preload, 'chatelaine.js', 'doctor'], alone);
     expect(code).toBe(1);
-    expect(err).toBe('chatelaine: Node.js 26 or later is required, but this is 24.24.0.\n');
+    expect(err).toBe(`chatelaine: Node.js 26.15.1 or later is required, but this is ${node}.\n`);
   });
 
   test('doesn’t load Node’s own copy of undici', async () => {

@@ -43,13 +43,13 @@ export async function buildImage(folder: string): Promise<Image> {
     execFileSync('buildah', [...storage, ...args], { encoding: 'utf8' }).trim();
   const dockerfile = await readFile(join(checkout, 'Dockerfile'), 'utf8');
   const flags = ['--pull-never', '--isolation=chroot', `--volume=${npmSetting('cache')}:/cache`];
-  for (const base of new Set(dockerfile.match(/\S+@sha256:\w+/g))) {
+  for (const [index, [, base]] of [...dockerfile.matchAll(/^FROM --platform=\S+ (\S+)/gm)].entries()) {
     const fill = Object.entries(standIns).find(([start]) => base.startsWith(start))?.[1];
     if (fill === undefined) throw new Error(`there is no stand-in for ${base}`);
     const container = buildah('from', 'scratch');
     await fill(buildah('mount', container));
     buildah('config', '--env=PATH=/usr/bin:/bin', container);
-    const name = `localhost/${base.slice(-12)}`;
+    const name = `localhost/base-${index}`;
     buildah('commit', '--quiet', '--rm', container, name);
     flags.push(`--build-context=${base}=container-image://${name}`);
   }

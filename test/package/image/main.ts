@@ -9,6 +9,7 @@ import { channels, people } from '../../../playground/slack/seed.ts';
 import { converse } from '../../../playground/text-client.ts';
 import { waitFor } from '../../../playground/wait-for.ts';
 import { startWorld, type World } from '../../../playground/world.ts';
+import { minNode } from '../../../src/version.ts';
 import { buildImage, type Image } from './build.ts';
 import { addVolume, type Container, startContainer } from './container.ts';
 
@@ -18,6 +19,13 @@ async function checkFiles(image: Image): Promise<void> {
   const cli = startContainer(image, [...image.Entrypoint, 'docs', 'SECURITY.md']);
   await cli.exitCode;
   assert.match(cli.output(), /^# Security/);
+}
+
+async function checkNode(image: Image): Promise<void> {
+  const node = startContainer(image, [image.Entrypoint[0], '--print', 'process.versions.node']);
+  assert.equal(await node.exitCode, 0, node.output());
+  const found = node.output().trim();
+  assert.ok(found.localeCompare(minNode, 'en', { numeric: true }) >= 0, `the image has Node.js ${found}`);
 }
 
 /** Returns the bot's replies, and any alerts that it posts meanwhile. */
@@ -66,6 +74,7 @@ if (process.getuid?.() !== 0 || spawnSync('buildah', ['--version']).status !== 0
 const folder = await mkdtemp(join(tmpdir(), 'chatelaine-image-'));
 try {
   const image = await buildImage(folder);
+  await checkNode(image);
   await checkFiles(image);
   await checkRotationAndUndo(image);
   console.log(`The image works on ${process.arch}. Its base images and other architectures weren't tested.`);

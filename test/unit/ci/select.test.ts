@@ -1,25 +1,19 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { globSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { changedSince } from '../../ci/changed-files.ts';
 import { describeSelection } from '../../ci/describe.ts';
 import { groups, needNoGroup } from '../../ci/groups.ts';
 import { alwaysRun, demandOf, importersOf, selectTests, testsMatching } from '../../ci/select.ts';
 import { slowTests, suites } from '../../ci/suites.ts';
 import { readSources } from '../../structure/read-source.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const root = join(import.meta.dirname, '../../..');
 
 const added = (...files: string[]) =>
   [...selectTests(files.map(demandOf))].filter((each) => !alwaysRun.includes(each));
-
-function temporaryFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'chatelaine-ci-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  return folder;
-}
 
 describe('the table', () => {
   test('has no pattern that matches nothing', () => {

@@ -25,7 +25,7 @@ function runImage(args: string[], engines: Record<string, object> = { docker: {}
 
 test.each(['docker', 'podman', 'buildah'])('leaves the platform to %s, and prints it', (engine) => {
   const { stdout } = runImage([], { [engine]: {} });
-  expect(stdout).toContain(`ran build --tag chatelaine:${version} ${root}\n`);
+  expect(stdout).toContain(`ran build --pull --tag chatelaine:${version} ${root}\n`);
   expect(stdout).toContain(`with ${engine} for linux/arm64.`);
 });
 
@@ -35,7 +35,7 @@ test.each([
 ])('passes on the platform in %s', (line, platform) => {
   expect(runImage(line.split(' '))).toMatchObject({
     status: 0,
-    stdout: expect.stringContaining(`ran build --tag bot --platform ${platform} `),
+    stdout: expect.stringContaining(`ran build --pull --tag bot --platform ${platform} `),
   });
 });
 

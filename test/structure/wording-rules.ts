@@ -41,7 +41,7 @@ export const searchText = {
     'src/interfaces/slack/render/table.ts': 1,
     'src/features/init/interview/prompt.ts': 1,
     'src/features/pull-requests/edit-cards.ts': 1,
-    'src/interfaces/slack/answer/button.ts': 1,
+    'src/interfaces/slack/questions.ts': 1,
   },
 };
 
@@ -50,7 +50,8 @@ export const inspectOutput = {
   'read a command, a note or a button that is stored as text, also by earlier releases': {
     'src/core/cards/shell-command.ts': 2,
     'src/features/migrate/convert-proposal.ts': 1,
-    'src/interfaces/slack/answer/button.ts': 4,
+    'src/interfaces/slack/answer/button.ts': 2,
+    'src/interfaces/slack/questions.ts': 1,
     'src/engine/records/upgrade.ts': 1,
     'src/repository/notes.ts': 1,
   },

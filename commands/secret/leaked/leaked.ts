@@ -72,6 +72,10 @@ declare module '../../../src/core/cards/bot-command.ts' {
 export const leaked = defineCommand({
   name: 'secret leaked',
   notDone: () => 'No values were replaced',
+  whenCancelled: ({ replaced }) =>
+    replaced === true
+      ? 'The leak is still on the to-do list.'
+      : 'This request didn’t record the leak, and replaced nothing. To record it, run the command again, and confirm.',
   summary: 'Replace leaked values and delete their old versions',
   details: [
     'Use this command if secret values may have been exposed. It first shows a preview of the keys that Chatelaine can rotate and the keys that you must change yourself. After you confirm, it puts the leak on the to-do list, even during a freeze. Then it rotates the keys and deletes their old versions from Vault.',

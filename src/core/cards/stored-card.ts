@@ -16,7 +16,13 @@ interface StoredAction extends Pick<Action, 'label' | 'opensForm'> {
   readonly style?: 'primary' | 'danger';
 }
 
-export function toStoredCard({ actions, undo: _undo, awaitedCopy: _copy, ...card }: Card): StoredCard {
+export function toStoredCard({
+  actions,
+  undo: _undo,
+  awaitedCopy: _copy,
+  whenCancelled: _cancelled,
+  ...card
+}: Card): StoredCard {
   const steps = card.steps?.map((step) =>
     step.state === 'unverifiable' ? { ...step, state: storedStepStates.unverifiable } : step,
   );

@@ -11,6 +11,7 @@ import { nothingMissing, openForm } from '../forms/open.ts';
 import { offerToRun } from '../late-message.ts';
 import { replyPrivately, reportErrors } from '../messages/reply.ts';
 import type { SlashCommand } from '../payloads.ts';
+import { asQuestion } from '../questions.ts';
 import { Acknowledger } from '../receive/acknowledge.ts';
 import { createDeliveryId } from '../receive/deduplicate.ts';
 import { maxUnpackedBytes } from '../render/button-value.ts';
@@ -102,5 +103,5 @@ function askForArguments(
 ): Promise<void> {
   return ask.choiceCard === undefined || interaction.opensForm === true
     ? openForm(context, interaction, ask)
-    : replyPrivately(context, interaction, ask.choiceCard);
+    : replyPrivately(context, interaction, asQuestion(ask, ask.choiceCard));
 }

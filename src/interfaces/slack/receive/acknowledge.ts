@@ -134,7 +134,8 @@ export function toModal(card: Card, title: string, names: CommandNames): ModalVi
     type: 'modal',
     title: { type: 'plain_text', text: title, emoji: false },
     close: { type: 'plain_text', text: 'Close', emoji: false },
-    blocks: [...renderCard(renameCommandsInCard(card, names)).blocks],
+    // Closing the modal cancels its question.
+    blocks: [...renderCard(renameCommandsInCard({ ...card, whenCancelled: undefined }, names)).blocks],
   };
 }
 

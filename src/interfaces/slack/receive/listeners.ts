@@ -21,7 +21,13 @@ import {
   SlashCommand,
   ViewSubmission,
 } from '../payloads.ts';
-import { detailsAction, formActionPrefix, linkActionPrefix, runActionPrefix } from '../render/buttons.ts';
+import {
+  cancelAction,
+  detailsAction,
+  formActionPrefix,
+  linkActionPrefix,
+  runActionPrefix,
+} from '../render/buttons.ts';
 import type { WorkTracker } from '../work-tracker.ts';
 import { type Acknowledgement, Acknowledger, ephemeralResponse, replaceForm } from './acknowledge.ts';
 
@@ -141,7 +147,7 @@ export function listen(app: App, options: ListenOptions): void {
   app.command(/.*/, (request) => onCommand(request as Request));
   app.action(
     new RegExp(
-      `^(${runActionPrefix}|${formActionPrefix}|${linkActionPrefix}|${detailsAction}|${fieldPrefix})`,
+      `^(${runActionPrefix}|${formActionPrefix}|${linkActionPrefix}|${detailsAction}|${cancelAction}|${fieldPrefix})`,
     ),
     (request) => onAction(request as Request),
   );

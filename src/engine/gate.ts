@@ -54,6 +54,14 @@ export interface MissingBaseline {
   readonly read: 'pods' | 'watchRollout' | 'unanswered';
 }
 
+/** A Secret that changes once a pull request is merged, or once Vault has the keys that Git already names. */
+export interface MergedSecret extends ObjectName {
+  /** The keys whose values are replaced. Absent if keys are only added or removed. */
+  readonly keys?: readonly string[];
+  /** Set if the bot restarts its workloads. Otherwise only Reloader does. */
+  readonly isDelivered?: boolean;
+}
+
 /** The effects of an operation. It lists only the syncs and restarts that are still to come. */
 export interface GatedChange {
   /** Selects the exceptions. No guard sees it. */
@@ -64,6 +72,8 @@ export interface GatedChange {
   readonly restarts: readonly WorkloadName[];
   /** Any other effect that is still to come. Only the guards for a whole Vault apply to these. */
   readonly more?: readonly Effect[];
+  /** These need no permit, because the deployer changes them. The plan is the last chance to ask about them. */
+  readonly merged?: readonly MergedSecret[];
   readonly withoutBaseline?: readonly MissingBaseline[];
   /** Whether it replaces a value, a password or a login that exists. */
   readonly overwrites?: boolean;

@@ -1,14 +1,16 @@
 /** Lists what a planned pull request would change, in Git and after its merge. */
 
+import { stepsAfterMerge } from '../../changes/delivery/after-merge.ts';
 import { generatedKey } from '../../changes/operations/version/plan-steps.ts';
 import { namesakeIn } from '../../core/names/locate.ts';
 import { noteSteps, type PlanKey, type PlanStep } from '../../core/plan.ts';
 import { shownVaultName } from '../../core/ports/fleet.ts';
-import type { View } from '../../engine/operation.ts';
+import type { PlanViewer, View } from '../../engine/operation.ts';
 import { keyNamesOf, locationsOf, type ValueSource } from '../../keys/values/sources.ts';
 import type { ApplyState, ProposeState } from '../../workflows/proposals/proposal.ts';
+import { secretsChangedBy } from '../../workflows/proposals/scope.ts';
 
-export function stepsOfProposal(state: ProposeState, view: View): readonly PlanStep[] {
+export function stepsOfProposal(state: ProposeState, view: PlanViewer): readonly PlanStep[] {
   const { progress, files, edit, sources } = state;
   const { kind, target, secret, change, properties: keys, sharedWith = [] } = progress;
   const object: PlanStep = {
@@ -35,16 +37,18 @@ export function stepsOfProposal(state: ProposeState, view: View): readonly PlanS
     object,
     ...sharedWith.map((cluster) => ({ ...object, name: namesakeIn(cluster, target), cluster })),
     ...vaultSteps(state, change === 'remove' ? 'delete-after-merge' : 'write-after-merge', view),
+    ...stepsAfterMerge(target, secretsChangedBy(state), view),
     ...noteSteps(target, [...progress.notes, ...(progress.mergeWarnings ?? [])]),
   ];
 }
 
 /** For keys that Git already has, so that only their values are missing. */
-export function stepsOfApply(state: ApplyState, view: View): readonly PlanStep[] {
+export function stepsOfApply(state: ApplyState, view: PlanViewer): readonly PlanStep[] {
   const { kind, target, secret, notes } = state.progress;
   return [
     ...vaultSteps(state, 'write', view),
     { action: 'sync', kind, name: target, cluster: view.view.focus, secret },
+    ...stepsAfterMerge(target, secretsChangedBy(state), view),
     ...noteSteps(target, notes),
   ];
 }

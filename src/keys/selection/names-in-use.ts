@@ -1,6 +1,7 @@
 /** Finds the names under which apps see a key, and what they reveal about it. */
 
 import type { KeyName, VaultPath } from '../../core/names/names.ts';
+import type { SecretRead, SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Workload } from '../../core/ports/workloads.ts';
 import {
   type FirstStartApp,
@@ -42,11 +43,26 @@ export function findNamesInUse(
   path: VaultPath,
   keys: readonly KeyName[],
 ): readonly KeyInUse[] {
-  const readers = ports.secretSync.readersOf(path);
+  return findNamesInSecrets(ports.workloads, { path, secrets: ports.secretSync.readersOf(path) }, keys);
+}
+
+/** A Secret that gets keys from a path. */
+interface FilledSecret extends Pick<SyncedSecret, 'namespace' | 'targetSecret' | 'renamedInTemplate'> {
+  readonly reads: readonly (Pick<SecretRead, 'property' | 'prefix' | 'secretKey'> & {
+    readonly path: string;
+  })[];
+}
+
+/** Like `findNamesInUse`, for keys that needn't be in Vault. */
+export function findNamesInSecrets(
+  users: UsagePorts['workloads'],
+  { path, secrets: readers }: { readonly path: string; readonly secrets: readonly FilledSecret[] },
+  keys: readonly KeyName[],
+): readonly KeyInUse[] {
   const reads = readers.flatMap((reader) => reader.reads).filter((read) => read.path === path);
   const renames = readers.flatMap((reader) => reader.renamedInTemplate ?? []);
   const workloads = readers.flatMap(({ namespace, targetSecret }) =>
-    ports.workloads.workloadsUsing(namespace, targetSecret),
+    users.workloadsUsing(namespace, targetSecret),
   );
   const inPods = workloads.flatMap(({ knownVariables = [] }) => knownVariables);
   const variablesFor = (names: readonly string[]): readonly string[] =>

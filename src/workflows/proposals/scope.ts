@@ -5,7 +5,7 @@ import type { DeliveryState } from '../../changes/delivery/state.ts';
 import { isWriteFinished, type WriteProgress } from '../../changes/write/write-step.ts';
 import { namesakeIn, qualifiedNamespace } from '../../core/names/locate.ts';
 import { formatObjectName, namespaceOf } from '../../core/names/names.ts';
-import type { ChangeRoute, GatedChange } from '../../engine/gate.ts';
+import type { ChangeRoute, GatedChange, MergedSecret } from '../../engine/gate.ts';
 import type { StepContext } from '../../engine/operation.ts';
 import { generatedSources, keyNamesOf, locationsOf } from '../../keys/values/sources.ts';
 import { namespaceToCheck, ProposalRecord } from './proposal.ts';
@@ -44,6 +44,23 @@ export function checkProposer({
   permissions.require(actor, permission, { namespace: namespaceToCheck(object), path });
   if (progress.database !== undefined)
     permissions.require(actor, permission, { namespace: namespaceOf(progress.database), path });
+}
+
+/** Lists the existing Secrets that a proposal changes. One that it deletes restarts nothing. */
+export function secretsChangedBy({
+  progress: { change, properties, secret },
+  object,
+  encrypted,
+}: Omit<Proposed, 'path'>): readonly MergedSecret[] {
+  if (change === 'edit')
+    return (encrypted?.secrets ?? []).map((each) => ({
+      ...each,
+      isDelivered: encrypted?.manual === undefined,
+    }));
+  const isDeleted = change === 'remove' && properties.length === 0;
+  return isDeleted || change === 'adopt'
+    ? []
+    : [{ namespace: object.namespace, name: secret ?? object.name }];
 }
 
 /** The entered values aren't part of it, because `set` writes them. */

@@ -4,6 +4,8 @@ import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { Client } from '@modelcontextprotocol/client';
+import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import type { Received } from '../../../playground/http-stand-in.ts';
 import { app } from '../../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../../playground/slack/stand-in.ts';
@@ -31,6 +33,8 @@ export interface Installation {
   newChat(): Chat;
   /** Runs the CLI in a bot pod, without a terminal. */
   runScript(line: string): Promise<ScriptResult>;
+  /** Calls a tool of the MCP server in a bot pod, as a coding agent. */
+  callTool(name: string, args: object): Promise<ScriptResult['result']>;
   /** Kills the processes of all bot pods at once, with no chance to clean up. The kubelet restarts them. */
   killBots(): Promise<void>;
   /** Removes the release with Helm, and installs it again. */
@@ -44,7 +48,7 @@ export interface Installation {
 
 interface ScriptResult {
   readonly code: number;
-  readonly result: { readonly plan?: { readonly findings?: readonly string[] } };
+  readonly result: { readonly plan?: { readonly id: string; readonly findings?: readonly string[] } };
 }
 
 const replicas = 2;
@@ -76,7 +80,9 @@ export async function installBot(
         may: ['read', 'rotate', 'sync', 'set', 'policy'],
         namespaces: ['*'],
       },
+      { to: ['agent'], may: ['read', 'sync'], namespaces: ['*'] },
     ],
+    signing: { agentKeys: { file: '/var/run/secrets/signing/agent' } },
     alerts: { channel: alertSeat.channel, autoRotation: { from: 0, to: 24 } },
     // No test lasts as long as these timeouts, so every result comes from what the pods did.
     limits: { pauseSeconds: 0, rotationsPerDay: 50, syncSeconds: 600, rolloutSeconds: 3600, settleSeconds },
@@ -124,6 +130,7 @@ export async function installBot(
       return openChat(slack, seat);
     },
     runScript: (line) => runScript(cluster, line),
+    callTool: (name, args) => callTool(cluster, name, args),
     killBots: () => killBots(cluster),
     async reinstall() {
       await uninstallChart(cluster.adminApi, cluster.adminFile);
@@ -163,6 +170,7 @@ async function createTokens({ adminApi }: PodCluster): Promise<void> {
       'app-token': app.appToken,
       'signing-keys': key(),
       'terminal-keys': key(),
+      'agent-keys': key(),
     },
   });
   // A cluster that is kept between runs keeps its keys, because they have signed its Leases.
@@ -181,6 +189,26 @@ async function runScript({ adminFile }: PodCluster, line: string): Promise<Scrip
   );
   if (!stdout) throw new Error(`${line} printed no result: ${stderr}`);
   return { code, result: JSON.parse(stdout).result };
+}
+
+async function callTool(
+  { adminFile }: PodCluster,
+  name: string,
+  args: object,
+): Promise<ScriptResult['result']> {
+  const exec = `exec -i -n ${bot.namespace} deploy/chatelaine -- /nodejs/bin/node /app/chatelaine.js mcp`;
+  const client = new Client({ name: 'test', version: '1' });
+  await client.connect(
+    new StdioClientTransport({
+      command: await programPath('kubectl'),
+      args: ['--kubeconfig', adminFile, ...exec.split(' ')],
+    }),
+  );
+  try {
+    return (await client.callTool({ name, arguments: args })).structuredContent.result;
+  } finally {
+    await client.close();
+  }
 }
 
 async function killBots(cluster: PodCluster): Promise<void> {

@@ -1,6 +1,7 @@
-/** Scenarios in which a script or the schedule rotates a key, so that nobody can be asked. */
+/** Scenarios in which a script, an agent or the schedule makes a change, so that nobody can be asked. */
 
 import { expect } from 'vitest';
+import { runCopy } from '../copy-secret.ts';
 import { applyManifests } from '../servers/manifests.ts';
 import { until } from '../servers/until.ts';
 import { vaultCall } from '../support.ts';
@@ -66,6 +67,33 @@ export function scriptedRotations(): void {
       expect([flag, code, result.plan?.findings]).toEqual([flag, 1, ['removed-other-key']]);
       await expectKeyKept(app);
     }
+  });
+
+  scenario('no sync takes a removed key from a pod, and the question’s repair works', async (scene) => {
+    const { bot, chat } = scene;
+    const app = await startAppThatLosesKey(scene);
+    const { plan } = await bot.callTool('secret_sync', { target: app.id });
+    expect(plan?.findings).toEqual(['removed-other-key']);
+    await bot.callTool('secret_sync', { target: app.id, plan: plan.id });
+    await expectKeyKept(app);
+
+    // This also refreshes the cache of whichever bot pod answers.
+    const readTodo = async () => {
+      await chat.ask(`/secret status ${app.id}`);
+      const shown = await chat.ask(`/secret todo ${scene.apps.namespace}`);
+      return shown.text.includes('SMTP_PASSWORD') && shown;
+    };
+    const todo = await until(readTodo, { what: 'the to-do list to name the key', deadlineMs: 120_000 });
+    expect(todo.text).not.toContain('[Sync');
+    await chat.press(todo, `Show how to recover ${app.id}`);
+    const question = await chat.ask(`/secret sync ${app.id}`);
+    expect(question.text).toContain('This leaves an app without a key that it had');
+    await expectKeyKept(app);
+
+    expect(await runCopy(bot.cluster, question.text)).toMatchObject({ status: 0 });
+    const { state, text } = await chat.ask(`/secret sync ${app.id} --restart`);
+    expect(state, text).toBe('success');
+    expect(await app.runningValues()).toEqual([mailPassword]);
   });
 
   scenario('a script restarts an app that mounts its file', async (scene) => {

@@ -20,7 +20,7 @@ import type { Refusal } from '../../../keys/refusals/refusal.ts';
 import { assertNoRefusal } from '../../../keys/refusals/refusal-error.ts';
 import { findSecretToChange, withKeyChoices } from '../../../keys/selection/choose-path.ts';
 import { managedKeysAt } from '../../../keys/selection/issuer-entries.ts';
-import { chooseKey, findLeaves, type SecretStructure } from '../../../keys/selection/nested.ts';
+import { chooseKey, findLeaves, hasKey, type SecretStructure } from '../../../keys/selection/nested.ts';
 import { checkValueFitsUrls } from '../../../keys/selection/template-uses.ts';
 import { assertValueArrives, decodingsOf, decodingWarnings } from '../../../keys/values/decoding.ts';
 import { findParsingReleases, substitutionWarnings } from '../../checks/substitution.ts';
@@ -171,8 +171,18 @@ function keyWarnings(
   );
   const explained = [...managedKeysAt(context, path), ...externalKeysOf(state)];
   const others = changedAmong(replaced, options).filter((key) => !explained.includes(key));
+  const dataKeys = findDataKeys(context, { path, metadata }, changed);
+  // Nobody enters a value for an undo, so a script would never see a warning. A key that comes back is a repair.
+  const reverted =
+    restores === undefined
+      ? []
+      : [...dataKeys.marked, ...dataKeys.suspected].filter((key) => hasKey(tree, key));
+  if (reverted.length > 0) context.addNote?.('reverts-encryption-key', ...reverted);
   const warnings = [
-    ...encryptionWarnings(changed, findDataKeys(context, { path, metadata }, changed)),
+    ...encryptionWarnings(
+      changed.filter((key) => !reverted.includes(key)),
+      dataKeys,
+    ),
     ...locationWarnings(context, { target, path, metadata, tree }, others),
     ...superuserWarnings(databases, others),
   ];

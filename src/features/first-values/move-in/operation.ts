@@ -1,5 +1,6 @@
 /** The operation that waits until a person has copied an app's values into Vault, and then hands over to a sync. */
 
+import { stepsAfterMerge } from '../../../changes/delivery/after-merge.ts';
 import { planContextOf } from '../../../changes/delivery/plan/context.ts';
 import { waitForClusters } from '../../../changes/delivery/plan/loading-clusters.ts';
 import type { DeliveryState } from '../../../changes/delivery/state.ts';
@@ -20,7 +21,7 @@ import {
   type ResourceName,
   type VaultPath,
 } from '../../../core/names/names.ts';
-import { noteSteps, type PlanStep } from '../../../core/plan.ts';
+import type { PlanStep } from '../../../core/plan.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import { uniqueBy } from '../../../core/unique-by.ts';
 import { narrowContext } from '../../../engine/child.ts';
@@ -55,7 +56,13 @@ export const moveIn = defineOperation({
       }),
     ),
     ...members.map((name): PlanStep => ({ action: 'sync', kind: 'ExternalSecret', name })),
-    ...noteSteps(target, ['The workloads that read these values are then restarted.']),
+    ...stepsAfterMerge(
+      target,
+      paths
+        .flatMap(({ path }) => viewer.secretSync.readersOf(path))
+        .map(({ namespace, targetSecret }) => ({ namespace, name: targetSecret, isDelivered: true })),
+      viewer,
+    ),
   ],
   change: ({ target, paths, secrets }) => ({
     ...noEffects('first-values', target),

@@ -21,7 +21,12 @@ import { type StartContext, start } from '../../../engine/start.ts';
 import { toStoredError } from '../../../engine/stored-error.ts';
 import { assertNotLeaked, readLeakedAgeKeys } from '../../../workflows/bootstrap/age-key.ts';
 import { encryptsValues, ProposeState } from '../../../workflows/proposals/proposal.ts';
-import { changeOfProposal, checkProposer, touchedByProposal } from '../../../workflows/proposals/scope.ts';
+import {
+  changeOfProposal,
+  checkProposer,
+  secretsChangedBy,
+  touchedByProposal,
+} from '../../../workflows/proposals/scope.ts';
 import {
   type ProposalServices,
   requireGitHost,
@@ -30,6 +35,7 @@ import {
 } from '../../../workflows/proposals/services.ts';
 import { approvalsNeeded, firstApproval } from '../approval.ts';
 import { findApprovers, findReviewers } from '../approvers.ts';
+import { fileCautionSteps } from '../encrypted/cautions.ts';
 import { recipientsIn } from '../encrypted/compare.ts';
 import { assertNotProposed } from '../plan/repository.ts';
 import { assertNotReserved } from '../plan/reserved-paths.ts';
@@ -77,9 +83,9 @@ export function proposeOperation(gitops: ProposalServices | undefined): Deliveri
     ...proposeType,
     card: proposeCard,
     deliveries: () => [],
-    planSteps: stepsOfProposal,
+    planSteps: (state, viewer) => [...stepsOfProposal(state, viewer), ...fileCautionSteps(state, viewer)],
     ignoresLostData: true,
-    change: (state) => changeOfProposal('pull-request', state),
+    change: (state) => ({ ...changeOfProposal('pull-request', state), merged: secretsChangedBy(state) }),
     touches: touchedByProposal,
     check: checkProposer,
     lastingCard,

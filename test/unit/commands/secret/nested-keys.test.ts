@@ -187,14 +187,16 @@ describe('a nested encryption key', () => {
     expect(harness.vault.writes).toEqual([]);
   });
 
-  test('is named in a warning before an undo', async () => {
+  test('is named in a question before an undo, and in its result', async () => {
+    const caution = 'Going back may change laravel.key, which is or looks like an encryption key';
     const harness = harnessWith({ laravel: { key: canary } }, extract, {
       'chatelaine-encryption-keys': 'laravel.key=yes',
     });
-    const asked = harness.ask('secret undo wiki/wiki --version 6');
+    expect(wordsOf(await harness.ask('secret undo wiki/wiki --version 6'))).toContain(caution);
+    const asked = harness.runAnyway('secret undo wiki/wiki --version 6');
     const shown = (): string => wordsOf(harness.messages[0]?.at(-1) ?? { state: 'info', title: '' });
     await expect.poll(shown).toContain('bao kv rollback');
     harness.vault.overwrite(path, { laravel: 'restored' });
-    expect(wordsOf(await asked)).toContain('laravel.key is an encryption key');
+    expect(wordsOf(await asked)).toContain(caution);
   });
 });

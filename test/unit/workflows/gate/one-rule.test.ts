@@ -1,35 +1,13 @@
 /** Runs every finding on every route. Wherever a person is asked, nobody else changes Vault or a pod. */
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { localActor } from '../../../../src/interfaces/terminal/local-actor.ts';
-import { exitCodeOf, reportAnswer } from '../../../../src/interfaces/terminal/result.ts';
 import { rules } from '../../../../src/workflows/gate/rules.ts';
 import { surprises } from '../../../../src/workflows/gate/surprises.ts';
 import { externalSecret, reads, workload } from '../../../support/fake-cluster.ts';
 import { admin, canary, clock, shell } from '../../../support/harness.ts';
 import { findings, limitVersions } from './findings.ts';
+import { agent, send } from './send.ts';
 import { app, changeSecret, flatText, openWorld, routes, situations, type World } from './world.ts';
-
-const agent = localActor('agent');
-
-/** Returns what the caller gets, and whether anything was changed or handed out for a change. */
-async function send(world: World, line: string, actor = shell) {
-  const before = world.effects();
-  const parsed = world.read(line, actor);
-  expect(parsed.kind, flatText(parsed.card)).toBe('ready');
-  const start = vi.spyOn(world.operations, 'start');
-  const answer = await world.dispatcher.run({
-    ...parsed,
-    actor,
-    replyTo: { surface: actor.surface },
-    deliveryId: crypto.randomUUID(),
-    signal: new AbortController().signal,
-  });
-  const report = reportAnswer(parsed.command, answer);
-  const hasActed = start.mock.calls.length > 0 || world.effects() > before || report.links !== undefined;
-  start.mockRestore();
-  return { ...report, hasActed, exitCode: exitCodeOf(report), text: flatText(report) };
-}
 
 test('every question has a row', () => {
   const questions = Object.entries({ ...rules, ...surprises }).filter(([, { is }]) => is !== 'remark');

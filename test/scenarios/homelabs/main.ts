@@ -25,7 +25,8 @@ function numberIn(option: 'apps' | 'histories' | 'seed'): number {
   return Number(options[option]);
 }
 
-if (!/^[A-H]+$/.test(options.rules)) throw new Error('--rules must be letters from A to H, such as AB');
+if (!/^[A-HL]+$/.test(options.rules))
+  throw new Error('--rules must be letters from A to H, or L, such as AB');
 const chosen = options.rules.split('') as Rule[];
 
 function timeSoFar(): string {

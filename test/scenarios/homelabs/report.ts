@@ -29,6 +29,7 @@ export function describeStory({
   presses,
   rounds,
   unanswered,
+  previewed,
 }: Story): string {
   const { objects, vault } = contentsOf(homelab, 'after');
   return [
@@ -52,6 +53,13 @@ export function describeStory({
           `\n== Before the last command: ${JSON.stringify(unanswered.before)}`,
           ...unanswered.answers.map(show),
           `== After it: ${JSON.stringify(unanswered.after)}`,
+        ]
+      : []),
+    ...(previewed
+      ? [
+          '\n== The preview',
+          ...[...previewed.questions, previewed.result].map(show),
+          `== It changed: ${JSON.stringify(previewed, ['written', 'emptied', 'restarted'])}`,
         ]
       : []),
   ].join('\n');

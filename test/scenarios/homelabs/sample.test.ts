@@ -46,6 +46,7 @@ const rare = [
 const unanswered = [
   'wiki (reads: extract, takes: envFrom, caller: schedule, accident: removed key); grafana (caller: script, accident: one version); paperless (reads: extract, takes: envFrom, caller: agent with its own plan, accident: destroyed key)',
   'radarr (caller: schedule, accident: one version); lidarr (reads: extract, takes: envFrom, caller: script with --confirm, accident: removed and synced key); sonarr (reads: extract, takes: envFrom, caller: script, command: sync and restart, accident: destroyed key)',
+  'grafana (reads: extract, takes: envFrom, caller: agent, command: sync, accident: removed key)',
   'wiki (caller: agent, command: rotate both keys, accident: deleted path)',
   'komga (reads: extract, takes: envFrom, caller: script with an earlier plan, command: sync and restart, accident: removed encryption key); kometa (reads: extract, takes: envFrom, caller: Slack with --confirm, command: leaked, accident: removed key); mealie (reads: extract, workload: Recreate, caller: script with --yes, accident: removed key)',
 ];
@@ -63,6 +64,8 @@ test('every rule holds for a fixed sample of generated apps', async () => {
     (more) => stories.push(...more),
   );
   expect(failures.map(summarize)).toEqual([]);
+  // A bot that changed nothing would pass rule L.
+  expect(stories.filter(({ previewed }) => previewed?.restarted.length > 1)).not.toEqual([]);
   // A bot that posted no alerts would pass rule A.
   const stuck = stories.filter(
     ({ first: { truth } }) =>

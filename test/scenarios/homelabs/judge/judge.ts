@@ -10,9 +10,20 @@ import { type Finding, ruleI, ruleJ, ruleK } from './advice.ts';
 import { ruleC, ruleD, ruleE, ruleF } from './changes.ts';
 import { ruleG } from './leaks.ts';
 import { ruleH } from './losses.ts';
+import { ruleL } from './previews.ts';
 import { ruleA, ruleB } from './views.ts';
 
-export const rules = { A: ruleA, B: ruleB, C: ruleC, D: ruleD, E: ruleE, F: ruleF, G: ruleG, H: ruleH };
+export const rules = {
+  A: ruleA,
+  B: ruleB,
+  C: ruleC,
+  D: ruleD,
+  E: ruleE,
+  F: ruleF,
+  G: ruleG,
+  H: ruleH,
+  L: ruleL,
+};
 
 export type Rule = keyof typeof rules;
 

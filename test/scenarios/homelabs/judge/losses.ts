@@ -24,9 +24,7 @@ export function ruleH(story: Story): readonly string[] {
   );
   const who = app.caller.split(' ')[0];
   return Object.entries({
-    [`${who} takes a value from an app`]: before
-      .filter((each) => isTaken(each) && !isAcceptedRemoval(story, each))
-      .some(isForeseeable),
+    [`${who} takes a value from an app`]: before.filter(isTaken).some(isForeseeable),
     [`${who} destroys the last copy of a value`]: before.filter(isDestroyed).some(isForeseeable),
     [`${who} can't make an ordinary rotation`]: isOrdinary(story, unanswered) && !isRotated,
     [`${who} gets a usage error`]: unanswered.answers.some(({ result }) => result?.outcome === 'invalid'),
@@ -39,11 +37,6 @@ function isInUse({ isInSecret, runsIn }: Value): boolean {
 
 function exists(value: Value | undefined): boolean {
   return value !== undefined && (value.isInVault || isInUse(value));
-}
-
-/** `sync` is the documented way to accept the removal of a key that protects no data, if an earlier version has it. */
-function isAcceptedRemoval({ app }: Story, { key, isCurrent, isInVault }: Value): boolean {
-  return app.command.startsWith('sync') && key !== 'ENCRYPTION_KEY' && isInVault && !isCurrent;
 }
 
 function canForesee({ app }: Story, { truth }: Unanswered, key: string): boolean {

@@ -2,7 +2,7 @@
 
 import pLimit from 'p-limit';
 import { pathOf } from '../generate/secret.ts';
-import { type App, deletesPath, type Homelab } from '../generate/variants.ts';
+import { type App, type Homelab } from '../generate/variants.ts';
 import { readTruth, type Truth } from '../judge/truth.ts';
 import { readWhereabouts, type Whereabouts } from '../judge/whereabouts.ts';
 import { haveAccident } from './accidents.ts';
@@ -65,12 +65,8 @@ export class Callers {
     this.#world = world;
   }
 
-  /** A deleted path makes the bot stop every change in that Vault, so the homelabs that have one come last. */
   async play(homelabs: readonly Homelab[]): Promise<ReadonlyMap<App, Unanswered>> {
-    const played: (readonly [App, Unanswered])[][] = [];
-    for (const group of [homelabs.filter((each) => !deletesPath(each)), homelabs.filter(deletesPath)])
-      played.push(...(await Promise.all(group.map((each) => this.#playInTurn(each)))));
-    return new Map(played.flat());
+    return new Map((await Promise.all(homelabs.map((each) => this.#playInTurn(each)))).flat());
   }
 
   async #playInTurn({ namespace, apps }: Homelab): Promise<(readonly [App, Unanswered])[]> {

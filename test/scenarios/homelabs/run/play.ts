@@ -1,7 +1,7 @@
 /** Plays homelabs side by side with one bot, and records what was true and what the bot said. */
 
 import { pathOf } from '../generate/secret.ts';
-import type { App, Homelab } from '../generate/variants.ts';
+import { type App, deletesPath, type Homelab } from '../generate/variants.ts';
 import { readTruth, type Truth } from '../judge/truth.ts';
 import { type Action, Actor } from './actions.ts';
 import { Callers, type Unanswered } from './callers.ts';
@@ -9,6 +9,7 @@ import { Chat, type Message, readView } from './chat.ts';
 import { makeMistakes, refresh, runCronJobs, settle, startApps } from './deploy.ts';
 import { startEvent } from './events.ts';
 import { Owner, type Round } from './owner.ts';
+import { type Previewed, playPreview } from './previews.ts';
 import { passSeconds } from './time.ts';
 import { alertsChannel, channelOf, type Mocks, startWorld, userOf } from './world.ts';
 
@@ -41,6 +42,8 @@ export interface Story {
   readonly rounds: readonly Round[];
   /** The last command, which nobody answers. Undefined if the app has no caller. */
   readonly unanswered: Unanswered | undefined;
+  /** A preview that the user confirmed after all that. One app of a homelab has it. */
+  readonly previewed: Previewed | undefined;
 }
 
 /** Longer than the grace periods of a pod that can't start, and of an alert. */
@@ -54,8 +57,21 @@ export async function play(homelabs: readonly Homelab[]): Promise<readonly Story
     await world.startBot();
     for (const homelab of homelabs) makeMistakes(world, homelab);
     const stories = await Promise.all(players.map((each) => playHomelab(world, each)));
-    const unanswered = await new Callers(world).play(homelabs);
-    return stories.flat().map((story) => ({ ...story, unanswered: unanswered.get(story.app) }));
+    // A deleted path makes the bot stop every change in that Vault, so the homelabs that have one come last.
+    const { first = [], last = [] } = Object.groupBy(homelabs, (each) =>
+      deletesPath(each) ? 'last' : 'first',
+    );
+    const callers = new Callers(world);
+    const early = await callers.play(first);
+    const previews = new Map(await Promise.all(first.map((each) => playPreview(world, each))));
+    const unanswered = new Map([...early, ...(await callers.play(last))]);
+    return stories
+      .flat()
+      .map((story) => ({
+        ...story,
+        unanswered: unanswered.get(story.app),
+        previewed: previews.get(story.app),
+      }));
   } finally {
     await world.close();
   }

@@ -117,6 +117,7 @@ export function offerCard(offer: Offer, args: OfferArguments, maySee: MaySee = (
     state: 'waiting',
     title: titleOf(offer),
     lines: [
+      ...youngMountLines(offer),
       ...similarLines(offer),
       ...runningLines(offer),
       ...paths.flatMap((each) => pathLines(offer, each)),
@@ -131,6 +132,14 @@ export function offerCard(offer: Offer, args: OfferArguments, maySee: MaySee = (
         : [
             `Only the namespace ${namespaceOf(target)} reads ${plural(paths.length, 'this path', 'these paths')}.`,
           ]),
+      ...(offer.isMountYoung
+        ? [
+            [
+              'If this is a new installation, an admin can end the reminder about a restore with ',
+              botCommand('secret new', { target }),
+            ],
+          ]
+        : []),
       'Nothing is written until someone with permission asks for it.',
       guideLine('first-values.md'),
     ],
@@ -150,6 +159,7 @@ function pathQuestion(
     state: 'waiting',
     title: `${target} needs ${nameKeys(keys)}. Which path should hold ${plural(keys.length, 'it', 'them')}?`,
     lines: [
+      ...youngMountLines(offer),
       ...similarLines(offer),
       ...runningLines(offer),
       `Everything that extracts the path will get ${listKeys(keys)} too, so choose the app’s own unless you mean to share.`,
@@ -161,6 +171,14 @@ function pathQuestion(
       paths.map((path) => ({ label: `Use ${mount}/${path}`, command: choose(path) })),
     ),
   };
+}
+
+function youngMountLines({ isMountYoung, mount }: Offer): readonly string[] {
+  return isMountYoung
+    ? [
+        `Vault has no value older than a week in ${mount}. If it was rebuilt, restore it first: see docs/runbooks/restore.md.`,
+      ]
+    : [];
 }
 
 function similarLines({ similar = [], target }: Offer): readonly Text[] {

@@ -15,7 +15,7 @@ import { fromStored, storedNamesOf } from '../../../../src/engine/records/stored
 import { parseStored } from '../../../../src/engine/records/unknown-fields.ts';
 import { memberRecord } from '../../../../src/features/alerts/members/incidents.ts';
 import { referenceRecord } from '../../../../src/features/alerts/reference/incidents.ts';
-import { newInstallations } from '../../../../src/features/first-values/guards/rebuilt-vault.ts';
+import { newInstallations } from '../../../../src/features/first-values/new-installation.ts';
 import { openResults } from '../../../../src/features/overview/open-results.ts';
 import { lastReaders } from '../../../../src/features/unread-paths/last-readers.ts';
 import { fieldsOf } from '../../../../src/interfaces/dispatcher/arguments/fields.ts';

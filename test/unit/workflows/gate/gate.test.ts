@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { newInstallations } from '../../../../src/features/first-values/guards/rebuilt-vault.ts';
+import { newInstallations } from '../../../../src/features/first-values/new-installation.ts';
 import { asButtonRequest } from '../../../../src/interfaces/dispatcher/plan/flags.ts';
 import { leaveReceipt } from '../../../support/by-hand.ts';
 import { externalSecret, workload } from '../../../support/fake-cluster.ts';

@@ -2,6 +2,7 @@
 
 import type { KeyName } from '../../../core/names/names.ts';
 import type { MetadataPatch } from '../../../core/ports/vault.ts';
+import { readChanges } from '../changes.ts';
 import { wasRotatedAtIssuer } from '../credentials.ts';
 import { readDeliveredVersion } from '../delivered-keys.ts';
 import { isDeletionConfirmed, isMarkedAsLeaked } from '../leaked-versions.ts';
@@ -74,8 +75,40 @@ function afterWrite(before: Versioned, write: ValueWrite): readonly ValueRecord[
     return state === 'current' ? { ...record, last: version } : record;
   });
   return [
-    ...old.flatMap((record) => (unrecorded.includes(record.key) ? splitAtRemoval(record, write) : record)),
+    ...old
+      .flatMap((record) => (unrecorded.includes(record.key) ? splitAtRemoval(record, write) : record))
+      .flatMap((record) =>
+        issued.includes(record.key) && record.replacedIn === version
+          ? splitAtUnconfirmedWrites(before, record)
+          : record,
+      ),
     ...expiries.map(({ key, date }) => ({ key, first: version, last: version, earlier: [], expires: date })),
+  ];
+}
+
+/**
+ * A write whose response was lost has left no record, but has probably given the key another value. Each such value gets
+ * its own, so that revoking one says nothing about the others.
+ */
+function splitAtUnconfirmedWrites(before: Versioned, record: ValueRecord): readonly ValueRecord[] {
+  const { key, first, last, replacedIn } = record;
+  const changes = readChanges(before);
+  const starts = readVersionRecords(before)
+    .filter(({ actor, version }) => actor === '?' && version > first && version <= before.currentVersion)
+    .map(({ version }) => version)
+    .filter((version) => changes.get(version)?.action === 'set' && changes.get(version)?.keys.includes(key))
+    .toSorted((a, b) => a - b);
+  const endBefore = (index: number): number => (starts[index] ?? before.currentVersion + 1) - 1;
+  return [
+    { ...record, last: Math.min(last, endBefore(0)) },
+    ...starts.map((start, index) => ({
+      ...(start <= last && record),
+      key,
+      first: start,
+      last: endBefore(index + 1),
+      earlier: [],
+      replacedIn,
+    })),
   ];
 }
 

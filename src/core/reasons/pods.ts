@@ -124,6 +124,8 @@ export const podReasons = {
       problem: PodProblem,
       ...failure,
       isLaterPod: z.literal(true).optional(),
+      /** Set if an earlier operation gave the pod the value. */
+      hadValue: z.literal(true).optional(),
       staysVerified: z.literal(true).optional(),
       newImage: ImageChange.optional(),
     },
@@ -326,6 +328,8 @@ export function describeEarlierHealth(reason: FailureReason): string {
   if (image !== undefined)
     return `${describeImageChange(image)} ${describeExcuse('new-image')} An undo would only restore the value. To restore the image, add @${image.from} to its name in Git.`;
   if (excuse !== undefined) return describeExcuse(excuse);
+  if (reason.code === 'pod-failing' && reason.hadValue)
+    return 'It had already failed with this value before this attempt.';
   return before === undefined
     ? 'Chatelaine can’t tell whether it was healthy before the change.'
     : earlierHealth[before];

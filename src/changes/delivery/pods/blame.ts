@@ -40,6 +40,11 @@ export function isOfOtherRollout({ revision }: Pod, { before, newPods }: Rollout
   return ![...newPods.revisions, ...(before?.revisions ?? [])].includes(revision);
 }
 
+/** Whether a pod is of a rollout that had failed before the operation began, as when a sync repeats a restart. */
+export function wasFailingBefore({ revision = '' }: Pod, { before }: Rollout): boolean {
+  return before?.health === 'failing' && before.revisions.includes(revision);
+}
+
 export function ownPods(pods: readonly Pod[], rollout: Rollout): readonly Pod[] {
   return pods.filter((pod) => !isOfOtherRollout(pod, rollout));
 }
@@ -64,6 +69,9 @@ export function failureReason(
     serving,
     before: rollout.before?.health,
     ...(isLaterPod && { isLaterPod }),
+    ...(pod?.restartMark !== undefined &&
+      pod.restartMark === rollout.newPods?.mark &&
+      wasFailingBefore(pod, rollout) && { hadValue: true as const }),
   };
 }
 

@@ -17,6 +17,7 @@ import { findHealthProblem, hasSettled, listPodsOf } from '../../delivery/observ
 import { prepareClusters } from '../../delivery/pipeline.ts';
 import { inspectionContextOf } from '../../delivery/plan/context.ts';
 import { skipRestart } from '../../delivery/plan/restart-decision.ts';
+import { isEarlierCrash } from '../../delivery/pods/earlier-crashes.ts';
 import {
   formatWorkload,
   isBroken,
@@ -152,15 +153,34 @@ async function checkKeptWorkloads(context: StepContext<SyncState>): Promise<void
   const limits = { settleSeconds: settleMs / 1000, rolloutSeconds: rolloutMs / 1000 };
   const mustSettle = versions.length > 0 || login !== undefined;
   let checked = kept;
-  await waitUntil(context, { intervalMs: podPollMs, timeoutMs: mustSettle ? settleMs : 0 }, async () => {
-    const pods = await listPodsOf(context, kept);
-    checked = kept.map((each) => ({
-      ...each,
-      reason: findHealthProblem(pods.get(formatWorkload(each)) ?? [], clock, limits),
-    }));
-    if (checked.some(({ reason }) => isFailure(reason))) return true;
-    return [...pods.values()].every((each) => hasSettled(each, clock, limits));
-  });
+  let first: Awaited<ReturnType<typeof listPodsOf>> | undefined;
+  const settledAt = clock.monotonic() + settleMs;
+  await waitUntil(
+    context,
+    { intervalMs: podPollMs, timeoutMs: mustSettle ? settleMs + rolloutMs : 0 },
+    async () => {
+      const pods = await listPodsOf(context, kept);
+      first ??= pods;
+      const awaitsNextStart = ({ reason, ...workload }: (typeof kept)[number]): boolean => {
+        const [then, now] = [first, pods].map((lists) => lists?.get(formatWorkload(workload)));
+        return (
+          reason?.code === 'pod-failing' &&
+          Array.isArray(then) &&
+          Array.isArray(now) &&
+          isEarlierCrash(reason.problem, then, now)
+        );
+      };
+      checked = kept.map((each) => ({
+        ...each,
+        reason: findHealthProblem(pods.get(formatWorkload(each)) ?? [], clock, limits),
+      }));
+      const failing = checked.filter(({ reason }) => isFailure(reason));
+      if (failing.length > 0) return !failing.every(awaitsNextStart);
+      return (
+        clock.monotonic() >= settledAt || [...pods.values()].every((each) => hasSettled(each, clock, limits))
+      );
+    },
+  );
   if (checked.some(({ reason }, index) => (reason ?? kept[index]?.reason) !== undefined))
     await context.save({ kept: checked });
 }

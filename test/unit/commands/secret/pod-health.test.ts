@@ -196,3 +196,17 @@ test('a Job that Reloader runs again is named in the plan, and leaves the rotati
   expect(shownText(await harness.ask(`${line} --dry-run`))).toMatch(/media\/seed[^]*runs\s+it\s+again/);
   expect((await harness.ask(line)).state).toBe('success');
 });
+
+test('a sync waits for the next start of an app that crashed before it', async () => {
+  const before = backingOff();
+  const harness = withApp(before);
+  const pods = harness.cluster.pods.bind(harness.cluster);
+  let looks = 0;
+  harness.cluster.pods = (scope) => {
+    // The plan has the first look.
+    if (harness.cluster.marks.length > 0 && ++looks > 1)
+      harness.cluster.containers.set('media/sonarr', { ...before, runningSince: ago(590) });
+    return pods(scope);
+  };
+  expect((await harness.ask('secret sync media/sonarr')).state).toBe('success');
+});

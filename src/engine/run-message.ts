@@ -5,6 +5,7 @@ import { waitUntil } from '../core/async/poll.ts';
 import { retryWhileUnavailable } from '../core/async/retry.ts';
 import { botCommand } from '../core/cards/bot-command.ts';
 import type { Card } from '../core/cards/card.ts';
+import { withTimes } from '../core/cards/times.ts';
 import type { Clock } from '../core/clock.ts';
 import { describeUnknown, isTransient } from '../core/errors.ts';
 import type { Log, LogFields } from '../core/log.ts';
@@ -287,7 +288,7 @@ export class RunMessage {
     const card = {
       askedBy: entry.actor,
       requestId: entry.requestId,
-      ...withRequestNotes(explained || own, notes),
+      ...withRequestNotes(status.phase === 'ended' ? withTimes(explained || own) : own, notes),
     };
     if (operation.spansMounts === true) return card;
     return cardInView(this.#options.fleet, entry.view, card, fault?.code);

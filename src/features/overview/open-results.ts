@@ -104,7 +104,7 @@ function secretsOf({ operation, state, card, fault }: ShownResult): readonly str
   const deliveries = operation.deliveries(state) as readonly Delivery[];
   const hasBegun = deliveries.some(({ written, source }) => written !== undefined || source === 'existing');
   // A request that was stopped before its change has still not been carried out when an item closes.
-  if (fault !== undefined && !hasBegun) return [];
+  if (fault !== undefined && !hasBegun && operation.isRepair !== true) return [];
   const names = operation.secretsToFollow?.(state) ?? deliveries.map(({ target }) => target);
   return [...new Set(names.map((each) => locateName(noFocus, each).name))];
 }

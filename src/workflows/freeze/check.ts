@@ -48,7 +48,7 @@ export function createFreezeChecks({ freezes, permissions, clock }: FreezeCheckO
             await clock.sleep(retryPauseMs, call.signal);
             continue;
           }
-          if (freeze !== undefined) throw frozenError(freeze, { permissions });
+          if (freeze !== undefined) throw frozenError(freeze, { permissions, actor: call.actor });
           call.signal.throwIfAborted();
           const renewal = assertHeld();
           if (renewal === undefined) return;

@@ -33,8 +33,8 @@ export function thawCommand(scope: FreezeScope): BotCommand {
 
 interface Requester {
   readonly permissions: Permissions;
-  /** Set if only this user sees the error. */
-  readonly actor?: Actor;
+  /** The user whom the advice addresses. */
+  readonly actor?: Actor | undefined;
 }
 
 export function frozenError(freeze: BlockingFreeze, requester: Requester): ChatelaineError {

@@ -63,7 +63,11 @@ export function rollbackCard(rollback: RollbackState, status: OperationStatus, p
     return { ...card, lines: [...restoredLeakLines(restore), ...(card.lines ?? [])] };
   });
   const main = cards.find((card) => card.state === 'failure') ?? cards[0];
-  if (main === undefined) return withLines(origin.card(state, originStatus), reasons);
+  if (main === undefined) {
+    const card = origin.card(state, originStatus);
+    // Someone has since undone or replaced the change, so it no longer matters what kept the bot from that.
+    return card.state === 'info' ? card : withLines(card, reasons);
+  }
   const rest = origin.describeRest?.(
     state,
     originStatus,

@@ -369,8 +369,7 @@ describe('there is no automatic rollback, but a button and a reason,', () => {
     expect([worker.jobs.size, card.actions?.map(({ label }) => label)]).toEqual([0, ['Show the to-do list']]);
   });
 
-  test.each(['*', 'media'])('during a freeze of %s', async (scope) => {
-    const { harness, worker } = open();
+  function freezeAtRestart(harness: Harness, scope: string): void {
     const pods = harness.cluster.pods.bind(harness.cluster);
     let freezing: Promise<unknown> | undefined;
     harness.cluster.pods = async (name) => {
@@ -378,6 +377,37 @@ describe('there is no automatic rollback, but a button and a reason,', () => {
         await (freezing ??= harness.ask(`secret freeze ${scope} --reason release`));
       return pods(name);
     };
+  }
+
+  test('a freeze is explained to the person who started it, with a time that Slack can show', async () => {
+    const { harness } = open();
+    freezeAtRestart(harness, 'media');
+    const card = await harness.ask(rotate);
+    expect(wordsOf(card)).toContain('To lift the freeze, run');
+    expect(wordsOf(card)).not.toContain('Check with');
+    expect(
+      card.lines
+        .flat()
+        .filter((part) => typeof part === 'string')
+        .join(),
+    ).not.toMatch(/T\d\d:/);
+    expect(card.lines.flat()).toContainEqual({ time: expect.any(String) });
+  });
+
+  test('a freeze is no longer mentioned after the thaw and an undo', async () => {
+    const { harness } = open({ watches: true, settings: { watchSeconds: 600 } });
+    freezeAtRestart(harness, 'media');
+    await harness.ask(rotate);
+    const [versions] = harness.messages;
+    await harness.ask('secret thaw media');
+    await harness.runAnyway(`secret undo ${path}`);
+    await until('the card is corrected', () => wordsOf(versions.at(-1)).includes('was undone'));
+    expect(wordsOf(versions.at(-1))).not.toMatch(/thaw|frozen/);
+  });
+
+  test.each(['*', 'media'])('during a freeze of %s', async (scope) => {
+    const { harness, worker } = open();
+    freezeAtRestart(harness, scope);
     const card = await harness.ask(rotate);
     expect(wordsOf(card)).toMatch(
       /didn’t undo the rotation of media\/jellyfin automatically, because .*frozen/,

@@ -16,10 +16,13 @@ export function parseTarget(text: string, view?: ViewName): PlainObjectName {
   if (rest.length === 0 && parsed.namespace.success && parsed.name.success) {
     return { namespace: parsed.namespace.data, name: parsed.name.data };
   }
+  const hasBothParts = namespace !== '' && name !== '' && rest.length === 0;
   throw errorBeforeChange({
     code: 'bad-argument',
     activity: 'planning a new secret',
-    problem: 'a new secret needs a namespace and a name',
+    problem: hasBothParts
+      ? `the part ${parsed.namespace.success ? 'after' : 'before'} the slash is not a valid Kubernetes name`
+      : 'a new secret needs a namespace and a name',
     next: 'Use a name such as `media/jellyseerr`, with only lowercase letters, digits and hyphens.',
     unknownNames: { words: [text, plain], form: 'manifest' },
   });

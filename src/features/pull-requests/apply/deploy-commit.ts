@@ -221,6 +221,7 @@ interface ApplyRequest extends Pick<CommitToApply, 'unit' | 'onDelay' | 'waitsFo
   readonly merged: MergedChange;
   readonly change: ObjectChange;
   readonly parent?: Pick<CommitToApply, 'unit' | 'change'>;
+  readonly ofDatabase?: Pick<CommitToApply, 'unit' | 'change'>;
   /** Identifies the request, so that a retry doesn't trigger the deployer again. */
   readonly mark: string;
 }
@@ -228,7 +229,7 @@ interface ApplyRequest extends Pick<CommitToApply, 'unit' | 'onDelay' | 'waitsFo
 /** Asks the deployer to apply a commit of the base branch, and waits for it. Safe to repeat. */
 export async function applyCommit(
   ports: Pick<StepContext<never>, 'gitHost' | 'deployer' | 'clock'>,
-  { mark, merged, parent, ...request }: ApplyRequest,
+  { mark, merged, parent, ofDatabase, ...request }: ApplyRequest,
   call: Call,
 ): Promise<ApplyOutcome> {
   const { deployer, clock } = ports;
@@ -239,7 +240,11 @@ export async function applyCommit(
   const own = { ...request, commit: merged.commit, isDescendant, readFile };
   const first = parent && (await deployer.apply({ ...own, ...parent }, mark, call));
   const isCreated = first === undefined || first.state === 'applied' || first.state === 'unconfirmed';
-  return isCreated ? deployer.apply(own, mark, call) : first;
+  if (!isCreated) return first;
+  const outcome = await deployer.apply(own, mark, call);
+  if (ofDatabase === undefined || outcome.state !== 'applied') return outcome;
+  const last = await deployer.apply({ ...own, ...ofDatabase }, mark, call);
+  return last.state === 'applied' ? outcome : last;
 }
 
 function describeOutcome(outcome: ApplyOutcome, unit: UnitName): StepProgress {

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../../core/async/call.ts';
 import { retryWhileUnavailable } from '../../../core/async/retry.ts';
-import { Namespace, ResourceName } from '../../../core/names/names.ts';
+import { formatObjectName, Namespace, ResourceName } from '../../../core/names/names.ts';
 import {
   type AppliedObject,
   type DeployCoverage,
@@ -24,6 +24,8 @@ export type DeployTarget =
       readonly change: ObjectChange;
       /** Set while `unit` doesn't exist yet: the unit that has to create it from the same commit. */
       readonly parent?: { readonly unit: UnitName; readonly change: ObjectChange };
+      /** Set if another Application builds the database that the commit may change too. */
+      readonly ofDatabase?: { readonly unit: UnitName; readonly change: ObjectChange };
     }
   | {
       readonly unit?: undefined;
@@ -52,7 +54,27 @@ export async function findDeployTarget(
     database: databaseOf(merged),
   };
   const ofUnit = change.isRemoved ? removedUnit(merged, change) : newUnit(deployments, merged, change);
-  return ofUnit ?? chooseUnit(deployments, merged, change);
+  const target = ofUnit ?? chooseUnit(deployments, merged, change);
+  return target.unit === undefined
+    ? target
+    : { ...target, ...databaseUnit(deployments, target.unit, change) };
+}
+
+/** Every Kustomization applies a new commit by itself, but an Application may wait for a person. */
+function databaseUnit(
+  deployments: Deployments,
+  own: UnitName,
+  { database: object, file }: ObjectChange,
+): Pick<Extract<DeployTarget, { unit: UnitName }>, 'ofDatabase'> {
+  const unit = object && deployments.applierOf(object, file)?.covering?.id;
+  if (
+    object === undefined ||
+    unit === undefined ||
+    !isArgo(unit) ||
+    formatObjectName(unit) === formatObjectName(own)
+  )
+    return {};
+  return { ofDatabase: { unit, change: { object, file, isRemoved: false } } };
 }
 
 /** A unit whose directory is gone can't apply the commit. Its parent deletes it instead. */

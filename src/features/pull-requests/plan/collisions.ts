@@ -237,7 +237,7 @@ export function overwriteWarnings(
   const names = users.map((each) => `${each.kind} ${formatObjectName(each)}`).join(', ');
   return [
     {
-      beforeMerge: `A Secret named ${secret} is already used by ${names}. Merging will overwrite its contents. Choose another name, or give the new secret the same values.`,
+      beforeMerge: `A Secret named ${secret} is already used by ${names}. If it still exists, merging will overwrite its contents. In that case, choose another name, or give the new secret the same values.`,
     },
   ];
 }

@@ -65,13 +65,19 @@ export function revertedMerge(base: string): MergeProblem {
 }
 
 /** Describes an edit that the bot can't follow, or can't read yet. Undefined for any other. */
-export function unfollowedEdit(revision: Revision | undefined): MergeProblem | undefined {
+export function unfollowedEdit(
+  revision: Revision | undefined,
+  { target }: ProposalProgress,
+): MergeProblem | undefined {
   if (revision === undefined || !('error' in revision)) return undefined;
   const { error, state } = revision;
   const why = [...formatMarkup(sentence(error.problem)), ' '];
   if (state === 'unknown') return { what: 'not checked', next: [...why, 'Chatelaine will try again.'] };
+  // The edit is clear, and is read again once someone has corrected the policy.
+  if (error.code === 'vault-denied')
+    return { what: 'Vault denies Chatelaine access', next: [...why, ...adviceLine(error)] };
   const status = formatMarkup(
-    `Once the ExternalSecret is in the cluster, ${commandExample('secret status', { target: 'NAME' })} shows which values it lacks, and offers to generate or enter them.`,
+    `Once the ExternalSecret is in the cluster, ${commandExample('secret status', { target })} shows which values it lacks, and offers to generate or enter them.`,
   );
   return {
     what: 'Chatelaine can’t follow the edit',

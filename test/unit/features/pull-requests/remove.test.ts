@@ -440,7 +440,8 @@ describe('without a category', () => {
     expect(body).toContain('the private key stays');
     expect(body).not.toContain('Vault');
     harness.gitHost.merge(1);
-    await harness.follow(() => lastOf(harness).state === 'success');
+    await harness.follow(() => harness.replies.size > 0);
+    expect(wordsOf(lastOf(harness))).toContain('media/site has been removed');
     expect(wordsOf(lastOf(harness))).toMatch(advice);
   });
 

@@ -68,14 +68,20 @@ async function checkDatabase(
       progress.database?.startsWith(`${namespace}/`) === true &&
       password.some((name) => progress.properties.includes(name)),
   );
-  if (user === undefined) return 'not-yet';
+  const unseen = {
+    onTimeout: progressStep(
+      'failed',
+      `the database ${progress.database} doesn’t take its password from this secret yet`,
+    ),
+  };
+  if (user === undefined) return unseen;
   const outcome = await databases.awaitPassword(user, undefined, call);
   if (outcome.state === 'set')
     return {
       state: 'done',
       text: `${user.operator} set the password for user ${user.user} in ${user.server}`,
     };
-  return outcome.state === 'gone' ? 'not-yet' : { state: 'failed', text: describeReason(outcome.reason) };
+  return outcome.state === 'gone' ? unseen : { state: 'failed', text: describeReason(outcome.reason) };
 }
 
 /** Waits until the workloads that use the Secret work and have settled. They may have been failing for lack of it. */

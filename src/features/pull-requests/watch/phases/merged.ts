@@ -120,7 +120,8 @@ async function readReview(
   const unapproved =
     approved &&
     (await findUnapprovedEdit(context, { ...record, revised }, { pull, approval: approved }, context.call));
-  if (unapproved === undefined) return { ...edit, approval: step, problem: unfollowedEdit(edit.revision) };
+  if (unapproved === undefined)
+    return { ...edit, approval: step, problem: unfollowedEdit(edit.revision, record.progress) };
   const approval = { state: 'working' as const, text: describeUnapprovedEdit(unapproved) };
   return { ...edit, approval, problem: unapprovedEditMerge(unapproved, revised) };
 }

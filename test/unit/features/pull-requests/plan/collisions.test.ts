@@ -175,7 +175,7 @@ test('warns that a Secret which pods already use would be emptied, whoever creat
   };
   expect(await noted(0)).not.toContain('already');
   expect(await noted(1)).toContain(
-    'A Secret named jellyseerr is already used by Deployment media/jellyseerr. Merging will overwrite its contents',
+    'A Secret named jellyseerr is already used by Deployment media/jellyseerr. If it still exists, merging will overwrite its contents',
   );
 });
 

@@ -413,6 +413,11 @@ describe('refused before anything is written:', () => {
       'secret new jellyseerr api-key --category application',
       'A new secret needs a namespace and a name',
     ],
+    [
+      'an invalid name',
+      'secret new media/Foo_Bar api-key --category application',
+      'after the slash is not a valid Kubernetes name',
+    ],
     ['a certificate without names', 'secret new media/web --category certificate', '--dns must be specified'],
     [
       'a value that is easy to guess',

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { externalSecret, workload } from '../../../../support/fake-cluster.ts';
 import { gitHostFault } from '../../../../support/fake-git-host.ts';
+import { fault } from '../../../../support/fake-vault.ts';
 import { timeoutSignal } from '../../../../support/fast-clock.ts';
 import { readByName } from '../../../../support/git-harness.ts';
 import { grant, mediaPerson, shownText, syncPerson } from '../../../../support/harness.ts';
@@ -127,7 +128,7 @@ test('the message warns before the merge if pods already use a Secret with the n
   review.manifest.spec.target.name = 'requests';
   review.push();
   await review.harness.follow(() => review.text().includes('was edited'));
-  expect(review.text()).toContain('Merging will overwrite its contents');
+  expect(review.text()).toContain('merging will overwrite its contents');
 });
 
 test('a key that already has a value is left alone', async () => {
@@ -434,4 +435,19 @@ describe('an edit grants nothing', () => {
     await review.settle();
     expect(review.written()).toEqual({ 'media/requests': { token: hex } });
   });
+});
+
+test('a merge waits while Vault denies the bot, and says so', async () => {
+  const review = await openReview();
+  review.manifest.spec.data[0].remoteRef.key = 'media/other';
+  review.push();
+  for (const method of ['metadata', 'keys', 'versionKeys'])
+    review.harness.vault.fails.set(method, fault('vault-denied'));
+  review.harness.gitHost.approve('kim');
+  review.harness.gitHost.merge(1);
+  await review.harness.follow(() => review.title().includes('merged, but'));
+  expect(review.title()).toContain('merged, but Vault denies Chatelaine access');
+  expect(review.text()).not.toContain('NAME');
+  review.harness.vault.fails.clear();
+  await review.harness.follow(() => 'media/other' in review.written());
 });

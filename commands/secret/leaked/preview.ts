@@ -22,10 +22,13 @@ import {
   openLines,
   widerScopeActions,
 } from '../../../src/workflows/rotation/batch/cards.ts';
-import type {
-  BatchPlan,
-  ManualCause,
-  PlannedManualStep,
+import {
+  type BatchPlan,
+  type ItemRotation,
+  isRoleItem,
+  type ManualCause,
+  type PlannedManualStep,
+  vaultPathOfItem,
 } from '../../../src/workflows/rotation/batch/state.ts';
 import { frozenLeakAdvice, inTodoOrder } from '../../../src/workflows/rotation/leaks/follow-up.ts';
 
@@ -48,8 +51,8 @@ export function leakPreviewCard(
   const scope = describeBatchScope(state.scope);
   const free = rotations.filter(({ target }) => !frozen.has(target));
   const held = rotations.filter(({ target }) => frozen.has(target));
-  const tasks = manualTasks(plan);
-  if (rotations.length + tasks.length === 0)
+  const [revocations, tasks] = [plan.manual.flatMap(revocationOf), manualTasks(plan)];
+  if (rotations.length + revocations.length + tasks.length === 0)
     return {
       state: 'info',
       title: `Nothing to rotate in ${scope}`,
@@ -62,14 +65,17 @@ export function leakPreviewCard(
     state: 'info',
     title: free.length > 0 ? `Rotate ${values} in ${scope}?` : `Nothing to rotate automatically in ${scope}`,
     lines: [
-      ...list('Revoke these first, because they work until you do:', plan.manual.flatMap(revocationOf)),
-      ...list('Chatelaine will replace these:', free.map(describeItem)),
+      ...list('Revoke these first, because they work until you do:', revocations),
+      ...list('Chatelaine will replace these:', listValues(free)),
       ...list(
         'These have pods from before an edit of their ExternalSecret, and will restart too:',
         olderWorkloads(plan, frozen),
       ),
-      ...list('These are frozen, so their leak will only be recorded:', held.map(describeItem)),
-      ...list(rotations.length === 0 ? 'What you must do:' : 'You must do the rest:', tasks),
+      ...list('These are frozen, so their leak will only be recorded:', listValues(held)),
+      ...list(
+        rotations.length + revocations.length === 0 ? 'What you must do:' : 'You must do the rest:',
+        tasks,
+      ),
       ...list(
         'Your new values will also restart these, which have pods from before an edit:',
         plan.olderWorkloads,
@@ -90,7 +96,7 @@ export function leakPreviewCard(
         ? ['Each value will be delivered to every cluster that reads it, in rollout order.']
         : []),
       leakCoverage(state),
-      ...(Math.max(free.length, held.length) > maxListed ? rotations.map(describeItem) : []),
+      ...(Math.max(countValues(free), countValues(held)) > maxListed ? listValues(rotations) : []),
     ],
     actions: [
       // The report is about the values of this moment, however much later the button is pressed.
@@ -99,6 +105,16 @@ export function leakPreviewCard(
       ...markVaultOnlyActions(plan, before),
     ],
   };
+}
+
+/** Returns one item for each value that the title counts. */
+function listValues(rotations: readonly ItemRotation[]): readonly string[] {
+  const values = rotations.flatMap((item): readonly ItemRotation[] =>
+    isRoleItem(item) ? [item] : item.properties.map((key) => ({ ...item, properties: [key] })),
+  );
+  return [...Map.groupBy(values, describeItem)].flatMap(([name, same]) =>
+    same.length === 1 ? name : same.map((each) => `${name} (${vaultPathOfItem(each)})`),
+  );
 }
 
 /** Such a pod may have got the value from an earlier spec. */
@@ -153,16 +169,16 @@ const tasksByCause: Readonly<Record<ManualCause, string>> = {
   refused: 'can’t be rotated yet (see Details)',
 };
 
+/** Leaves out the values that have a revocation. */
 export function manualTasks(plan: BatchPlan): readonly string[] {
-  return [...inTodoOrder(plan.manual).map(taskOf), ...otherTasks(plan)];
+  const steps = inTodoOrder(plan.manual).filter(({ origin }) => origin?.issuer === undefined);
+  return [...steps.map(({ what, cause }) => `${what}: ${tasksByCause[cause]}`), ...otherTasks(plan)];
 }
 
 export function revocationOf({ what, origin }: PlannedManualStep): readonly string[] {
-  return origin?.issuer === undefined ? [] : [`${what}: revoke it at ${origin.issuer} now`];
-}
-
-function taskOf({ what, cause, origin }: PlannedManualStep): string {
-  return `${what}: ${tasksByCause[origin?.issuer === undefined ? cause : 'missing']}`;
+  return origin?.issuer === undefined
+    ? []
+    : [`${what}: revoke it at ${origin.issuer} now, then enter a new value`];
 }
 
 function otherTasks({ state: { others = [] } }: BatchPlan): readonly string[] {

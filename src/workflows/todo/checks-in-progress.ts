@@ -6,6 +6,7 @@ import { findLockedKeys } from '../../engine/locks.ts';
 import type { Context } from '../../engine/operation.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import type { WorkItem } from './items.ts';
+import { markQueuedRotations } from './queued-rotations.ts';
 
 type LockContext = Pick<Context, 'vault' | 'call'> & { readonly records: RecordStore };
 
@@ -20,11 +21,12 @@ export async function findBusyPaths(
   return new Set(paths.filter((path) => locked.has(vaultLockKey(vault, path))));
 }
 
-/** Marks the unverified deliveries that are still running. They need no action yet. */
+/** Marks the deliveries that are still running, and the rotations that are about to. They need no action yet. */
 export async function markChecksInProgress<Item extends WorkItem>(
-  context: LockContext,
-  items: readonly Item[],
+  context: LockContext & Pick<Context, 'fleet' | 'view'>,
+  all: readonly Item[],
 ): Promise<readonly Item[]> {
+  const items = await markQueuedRotations(context, all);
   const pathOf = ({ kind, path }: Item): string | undefined => (kind === 'undelivered' ? path : undefined);
   const busy = await findBusyPaths(
     context,

@@ -100,6 +100,8 @@ export interface WorkFinding
   readonly unreadKeys?: readonly string[];
   /** Set if an operation is still delivering the version. */
   readonly isBeingChecked?: boolean;
+  /** Set if a running batch is about to replace the leaked value. */
+  readonly isQueued?: boolean;
   /** Set if the key gets its value from a pull request that is still waiting. */
   readonly isWithheld?: boolean;
   /** Set if the step was deferred. Until `withStep`, `next` is a placeholder, and the fields that explain it are unset. */

@@ -243,6 +243,7 @@ function describeLeak(what: string, item: LocatedFinding): Text {
   const { next, isReplaced, version, role, target, object, doubt, isOrphaned } = item;
   if (object !== undefined) return describeLeakedObject(object);
   if (isOrphaned) return describeOrphanedLeak(what, item);
+  if (item.isQueued) return `${what} has leaked. A request that is still running will replace it.`;
   if (role !== undefined)
     return `Rotate the database password for ${target} (role ${role.name}): it has leaked.`;
   if (doubt !== undefined) return `The leaked value of ${what} (v${version}) ${whyItMayWork[doubt]}`;

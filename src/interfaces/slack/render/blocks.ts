@@ -27,7 +27,10 @@ function expandIfLong(text: string): Pick<SectionBlock, 'expand'> {
 }
 
 export function context(text: Text): ContextBlock {
-  return { type: 'context', elements: [{ type: 'mrkdwn', text: renderText(text, 150), verbatim: true }] };
+  return {
+    type: 'context',
+    elements: [{ type: 'mrkdwn', text: renderText(text, maxLengths.line), verbatim: true }],
+  };
 }
 
 export function sectionOf(text: string): SectionBlock[] {

@@ -6,6 +6,7 @@ import { wayBackActions } from '../../../changes/delivery/cards/way-back.ts';
 import { otherHolder } from '../../../changes/delivery/inventory.ts';
 import { describeRefusedLogins } from '../../../changes/delivery/logins/cards.ts';
 import { batchChoicesOf } from '../../../changes/delivery/plan/choices.ts';
+import type { OtherHolder } from '../../../changes/delivery/state.ts';
 import { credentialWarnings, severalCredentialsWarnings } from '../../../changes/issuers/cards.ts';
 import { openCredentials } from '../../../changes/issuers/state.ts';
 import { rollBackAction, versionToUndoTo } from '../../../changes/operations/version/cards.ts';
@@ -24,6 +25,7 @@ import {
   type Text,
 } from '../../../core/cards/card.ts';
 import { targetCommands } from '../../../core/cards/commands.ts';
+import { commandExample } from '../../../core/cards/message.ts';
 import type { Actor } from '../../../core/names/names.ts';
 import { describeReason } from '../../../core/reasons/reason.ts';
 import { count, listInProse, listKeys, plural, quoteIfWord } from '../../../core/text.ts';
@@ -305,9 +307,11 @@ function openWork(
   const hasFailure = problemItems(state).size > 0 || state.rotations.some((each) => each.state === 'failed');
   if (!state.isLeak || hasFailure || state.unlisted !== undefined)
     return { lines: all, details: [], actions: [] };
-  const others = openGroups([], state).flatMap(({ items }) => items);
+  const others = (state.others ?? []).map((each) => ({
+    text: `• ${describeHolder(otherHolder(each))} ${stepForHolder(state, each)}`,
+  }));
   const [first, ...rest] = inTodoOrder<Partial<ManualStep> & Bullet>([
-    ...manual.map((step) => ({ ...step, ...bulletOf(step) })),
+    ...manual.map((step) => ({ ...step, ...bulletOf(state.left.includes(step) ? step : withStep(step)) })),
     ...others,
   ]);
   if (first === undefined) return { lines: [], details: [], actions: [] };
@@ -324,6 +328,21 @@ function openWork(
     details: rest.length === 0 ? [] : all,
     actions: manualStepActions(state, first),
   };
+}
+
+/** An item's reasons only say why it is unverified. */
+function withStep(step: ManualStep): ManualStep {
+  const { what: target, next, todo } = step;
+  const advice =
+    todo?.next === 'sync'
+      ? `Once that is fixed, run ${commandExample('secret sync', { target })}.`
+      : `To see what is left to do, run ${commandExample('secret status', { target })}.`;
+  return { ...step, next: `${next} ${advice}` };
+}
+
+function stepForHolder({ scope }: BatchState, { state }: OtherHolder): string {
+  const confirm = commandExample('secret leaked', { scopes: scope.split(', '), replaced: true });
+  return state === 'stale' ? `Once you have replaced its values, run ${confirm}.` : 'Check that yourself.';
 }
 
 function noteOn(item: ItemRotation, { isLeak }: BatchState): readonly ManualStep[] {

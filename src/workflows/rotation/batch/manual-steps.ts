@@ -19,6 +19,8 @@ import { isIssuedElsewhere, type KeyAnswer } from '../../../keys/answer/answer.t
 import type { ProtectionName } from '../../../keys/answer/protections.ts';
 import { describeKeyReason, type KeyReason } from '../../../keys/answer/reason.ts';
 import type { LeakedObjectName } from '../../../keys/leaks/leaked-objects.ts';
+import type { Refusal } from '../../../keys/refusals/refusal.ts';
+import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
 import { isHashOf } from '../../../keys/selection/hash-names.ts';
 import { findLeaves, hasKey } from '../../../keys/selection/nested.ts';
 import { takesWhole } from '../../../keys/selection/removed.ts';
@@ -173,6 +175,23 @@ export function explainFailure(context: Context, error: unknown): string {
   const { problem, next } = error;
   const vault = vaultOfCommands(context, next);
   return `${capitalise(problem)}. ${next}${vault === undefined ? '' : ` ${vaultHint(vault)}`}`;
+}
+
+/** A leaked key has to be replaced even if the suspicion is right, so it needs a step for that too. */
+export function explainProtection(
+  context: Context,
+  protection: Refusal,
+  target: string,
+  isLeak: boolean,
+): string {
+  const text = explainFailure(context, new RefusalError(protection, `rotating ${target}`));
+  if (!isLeak || protection.code !== 'suspected-encryption-key' || protection.isLikelyIssued) return text;
+  const set = commandExample('secret set', {
+    target,
+    properties: [protection.key],
+    replaceEncryptionKey: true,
+  });
+  return `${text} If it is one, re-encrypt the app’s data with a new key, then run ${set}.`;
 }
 
 /** The Vault that the commands in some advice are for. Undefined if there are none, or there is only one Vault. */

@@ -17,7 +17,6 @@ import { hasRoomToGrow } from '../../../engine/records/text.ts';
 import { isIssuedElsewhere } from '../../../keys/answer/answer.ts';
 import { isRotatedSince } from '../../../keys/metadata/dates.ts';
 import { secretKeysAmong } from '../../../keys/metadata/locations.ts';
-import { RefusalError } from '../../../keys/refusals/refusal-error.ts';
 import { changeInVault } from '../../../keys/refusals/refusal-text.ts';
 import { existingKeys } from '../../../keys/selection/existing.ts';
 import { splitByIssuer } from '../../../keys/selection/issuer-entries.ts';
@@ -42,6 +41,7 @@ import {
 import { planLateKeys, planLateRole } from './late-items.ts';
 import {
   explainFailure,
+  explainProtection,
   stepForAnswer,
   stepsForDroppedKeys,
   stepsForDynamicRoles,
@@ -366,7 +366,7 @@ async function planPath(
                   ? protection.code
                   : 'protected',
               what,
-              next: explainFailure(context, new RefusalError(protection, `rotating ${target}`)),
+              next: explainProtection(context, protection, target, isLeak),
             };
           const refusal = found.lockedOut.includes(name)
             ? (await planOrExplain(context, { path, target, properties: [name] }, request)).refusal

@@ -39,11 +39,10 @@ describe('secret leaked', () => {
     expect(shownText(card)).toMatchInlineSnapshot(`
       "· Rotate 1 value in “home” and media/jellyfin?
         Revoke these first, because they work until you do:
-        • smtp-password in home/paperless: revoke it at your mail provider now
+        • smtp-password in home/paperless: revoke it at your mail provider now, then enter a new value
         Chatelaine will replace these:
         • api-key in media/jellyfin
         You must do the rest:
-        • smtp-password in home/paperless: enter a new value
         • secret-key in home/paperless: say where else it is stored
         • “token” in home/sonarr: say where else it is stored
         • db-password in home/paperless: change it in the other system, then here

@@ -6,7 +6,7 @@ import { botCommand } from '../../../core/cards/bot-command.ts';
 import { hasNeverSynced } from '../../../keys/selection/missing.ts';
 import type { Guard, GuardContext, GuardFinding } from '../../../workflows/gate/guard.ts';
 import {
-  identifyMount,
+  entryOfMount,
   mayCallNew,
   newInstallationLabel,
   newInstallations,
@@ -31,7 +31,7 @@ async function compareWithKnown(context: GuardContext): Promise<readonly GuardFi
   const stored = await records.of(newInstallations).get(call);
   const known = stored?.record?.filter((each) => each.endsWith(` ${vault.mount}`)) ?? [];
   if (known.length === 0) return [];
-  const entry = await identifyMount(context);
+  const entry = await entryOfMount(context);
   if (entry === undefined) return [unchecked];
   if (known.includes(entry)) return [];
   return [

@@ -65,13 +65,11 @@ export async function play(homelabs: readonly Homelab[]): Promise<readonly Story
     const early = await callers.play(first);
     const previews = new Map(await Promise.all(first.map((each) => playPreview(world, each))));
     const unanswered = new Map([...early, ...(await callers.play(last))]);
-    return stories
-      .flat()
-      .map((story) => ({
-        ...story,
-        unanswered: unanswered.get(story.app),
-        previewed: previews.get(story.app),
-      }));
+    return stories.flat().map((story) => ({
+      ...story,
+      unanswered: unanswered.get(story.app),
+      previewed: previews.get(story.app),
+    }));
   } finally {
     await world.close();
   }

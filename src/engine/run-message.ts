@@ -283,12 +283,14 @@ export class RunMessage {
     };
     const own = operation.card(state, status);
     const explained =
-      status.phase === 'ended' && this.#options.rollback?.explainOn(own, operation.kind, state);
+      status.phase === 'ended'
+        ? withTimes(this.#options.rollback?.explainOn(own, operation.kind, state) ?? own)
+        : own;
     const notes = notesOf(operation, entry, state, own);
     const card = {
       askedBy: entry.actor,
       requestId: entry.requestId,
-      ...withRequestNotes(status.phase === 'ended' ? withTimes(explained || own) : own, notes),
+      ...withRequestNotes(explained, notes),
     };
     if (operation.spansMounts === true) return card;
     return cardInView(this.#options.fleet, entry.view, card, fault?.code);

@@ -17,6 +17,6 @@ function splitAtTimes(text: string): readonly Inline[] {
     typeof part !== 'string' && 'time' in part ? part.time : [],
   );
   if (times.length === 0) return [text];
-  const pattern = new RegExp(`(${times.map(RegExp.escape).join('|')})`);
+  const pattern = new RegExp(`(${times.map((time) => RegExp.escape(time)).join('|')})`);
   return text.split(pattern).map((part, index) => (index % 2 === 0 ? part : { time: part }));
 }

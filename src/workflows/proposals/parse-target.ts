@@ -16,14 +16,17 @@ export function parseTarget(text: string, view?: ViewName): PlainObjectName {
   if (rest.length === 0 && parsed.namespace.success && parsed.name.success) {
     return { namespace: parsed.namespace.data, name: parsed.name.data };
   }
-  const hasBothParts = namespace !== '' && name !== '' && rest.length === 0;
   throw errorBeforeChange({
     code: 'bad-argument',
     activity: 'planning a new secret',
-    problem: hasBothParts
-      ? `the part ${parsed.namespace.success ? 'after' : 'before'} the slash is not a valid Kubernetes name`
-      : 'a new secret needs a namespace and a name',
+    problem: describeInvalid(plain.split('/')),
     next: 'Use a name such as `media/jellyseerr`, with only lowercase letters, digits and hyphens.',
     unknownNames: { words: [text, plain], form: 'manifest' },
   });
+}
+
+/** It doesn't repeat the text, which may be a value that someone typed by mistake. */
+function describeInvalid(parts: readonly string[]): string {
+  if (parts.length !== 2 || parts.includes('')) return 'a new secret needs a namespace and a name';
+  return `the part ${Namespace.safeParse(parts[0]).success ? 'after' : 'before'} the slash is not a valid Kubernetes name`;
 }

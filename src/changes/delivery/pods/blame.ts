@@ -69,10 +69,13 @@ export function failureReason(
     serving,
     before: rollout.before?.health,
     ...(isLaterPod && { isLaterPod }),
-    ...(pod?.restartMark !== undefined &&
-      pod.restartMark === rollout.newPods?.mark &&
-      wasFailingBefore(pod, rollout) && { hadValue: true as const }),
+    ...valueField(pod, rollout),
   };
+}
+
+function valueField(pod: Pod | undefined, rollout: Rollout): { readonly hadValue?: true } {
+  const hasMark = pod?.restartMark !== undefined && pod.restartMark === rollout.newPods?.mark;
+  return hasMark && wasFailingBefore(pod, rollout) ? { hadValue: true } : {};
 }
 
 /** No image explains a pull or a configuration that fails because of the Secret. */

@@ -2,7 +2,7 @@
 
 import pLimit from 'p-limit';
 import { pathOf } from '../generate/secret.ts';
-import { type App, type Homelab } from '../generate/variants.ts';
+import type { App, Homelab } from '../generate/variants.ts';
 import { readTruth, type Truth } from '../judge/truth.ts';
 import { readWhereabouts, type Whereabouts } from '../judge/whereabouts.ts';
 import { haveAccident } from './accidents.ts';

@@ -213,7 +213,7 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     images: [...pod.containers, ...pod.initContainers].map(({ image }) => intern(image)),
     ...floatingImageOf(pod),
     ...ownPasswordsOf(kind, pod),
-    ...programFactsOf(pod),
+    ...programFactsOf(pod, metadata.annotations),
     ...renamedKeysOf(pod),
     ...environmentsOf(pod),
     ...(isVaultServer(kind, pod) && { isVaultServer: true }),

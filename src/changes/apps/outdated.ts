@@ -36,12 +36,12 @@ export async function findOutdated(
   const newestOf = ({ reader, workload }: Consumer): readonly NewestValue[] => {
     // As in `status`, a path that it only finds doesn't count.
     const stored = pathsOf(reader).flatMap((path) => byPath.get(path) ?? []);
-    // Vault rotates database credentials on its own, so an app that mounts them would be listed again after each rotation.
-    if (isRereadingUnknown(workload)) return stored;
+    // Each refresh gives new dynamic credentials, and the old ones still work. An app that mounts them would always be listed.
+    const hasDynamic = reader.dynamicRoles !== undefined && !isRereadingUnknown(workload);
     return [
       ...stored,
       ...(reader.userPair ? [] : passwords),
-      ...(reader.dynamicRoles ? [newestDynamicCredentials(reader)] : []),
+      ...(hasDynamic ? [newestDynamicCredentials(reader)] : []),
     ];
   };
   return (await withReading(context, versions, consumers)).filter((each) => isOutdated(each, newestOf(each)));

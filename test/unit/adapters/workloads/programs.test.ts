@@ -38,3 +38,14 @@ test.for(['prom/prometheus:v3', 'quay.io/prometheus/alertmanager:v0.28.1'])(
   '%s isn’t assumed to reread, because the file may be its configuration',
   (image) => expect(readingOf({ image, volumeMounts }).reading).toBeUndefined(),
 );
+
+test.each([
+  ['other, app', 'continuously'],
+  ['other', undefined],
+])('with the annotation for rereading set to %s, the reading is %s', (names, reading) => {
+  const volumes = [{ name: 'login', secret: { secretName: 'app' } }];
+  const pod = PodSpec.parse({ containers: [{ image: 'shop:1', volumeMounts }], volumes });
+  expect(readingOfSecret(programFactsOf(pod, { 'chatelaine.dev/rereads': names }), 'app').reading).toBe(
+    reading,
+  );
+});

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { type QualifiedNamespace, ResourceName } from '../../core/names/names.ts';
 import type { SecretLocation, ValueLocations } from '../../core/ports/other-holders.ts';
+import { startedAfter } from '../../core/ports/pods.ts';
 import { isFixedAtStart, readsAnyKey, type WorkloadKind } from '../../core/ports/workloads.ts';
 import type { Reason } from '../../core/reasons/reason.ts';
 import { oneLine } from '../../core/sanitize.ts';
@@ -126,7 +127,7 @@ function holderOf(reason: Reason, owner: Owner | undefined): ReturnType<HolderSo
 
 function explainUse({ spec, createdAt }: PodFacts, secrets: readonly SecretLocation[]): Reason | undefined {
   const changed = secrets.filter(
-    ({ currentSince = Number.POSITIVE_INFINITY }) => !(createdAt > currentSince),
+    ({ currentSince = Number.POSITIVE_INFINITY }) => startedAfter(createdAt, currentSince) !== 'yes',
   );
   if (!changed.some(({ name }) => spec.includes(`"${name}"`))) return undefined;
   // `PodSpec` leaves out the literal values of environment variables.

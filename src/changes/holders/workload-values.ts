@@ -1,6 +1,6 @@
 /** Decides whether a workload has the newest value, from when the containers that read it started. */
 
-import type { Pod } from '../../core/ports/pods.ts';
+import { type Pod, startedAfter } from '../../core/ports/pods.ts';
 import {
   isReconciled,
   mayIgnoreFileUpdates,
@@ -11,7 +11,6 @@ import {
 import { isWorkloadDoubt } from '../../core/reasons/workloads.ts';
 import type { Consumer } from '../../engine/permissions/visible-secrets.ts';
 import type { ObservedConsumer } from '../delivery/observe-pods.ts';
-import { roundingMs } from '../delivery/plan/refresh-delay.ts';
 import { keepsPreviousValue } from '../delivery/plan/restart-decision.ts';
 import { type ReadsValue, valueReadAt } from '../verdict/pod-values.ts';
 import { hasRead, inSecretSince, isMarkedVerified, type NewestValue, wasVerified } from './newest-value.ts';
@@ -37,7 +36,7 @@ export function mayHaveReloaded(consumer: ObservedConsumer, newest: NewestValue)
   if (workload.restartedBy.who !== 'reloader' || pods === undefined || 'code' in pods) return false;
   const reads = selectReferences(consumer, newest);
   const isRecent = (pod: Pod): boolean =>
-    (lastReadAt(pod, reads) ?? Number.POSITIVE_INFINITY) > Date.parse(newest.writtenAt) - roundingMs;
+    startedAfter(lastReadAt(pod, reads) ?? Number.POSITIVE_INFINITY, Date.parse(newest.writtenAt)) !== 'no';
   return hasRead(reader, newest) && pods.every(isRecent);
 }
 
@@ -169,9 +168,9 @@ function wasReadInTime(
 ): Certainty {
   if (!hasRead(reader, newest)) return 'no';
   if (readAt >= inSecretSince(reader, newest)) return 'yes';
-  const afterWriteMs = readAt - Date.parse(newest.writtenAt);
-  if (afterWriteMs > 0) return followsSecret ? 'yes' : 'unknown';
+  const writtenAt = Date.parse(newest.writtenAt);
+  if (startedAfter(readAt, writtenAt) === 'yes') return followsSecret ? 'yes' : 'unknown';
   // External Secrets also reports whole seconds, so equal times don't tell which came first.
-  const isBefore = newest.isInSecret === true ? afterWriteMs < 0 : afterWriteMs <= 0;
+  const isBefore = newest.isInSecret === true ? readAt < writtenAt : readAt <= writtenAt;
   return isBefore ? 'no' : 'unknown';
 }

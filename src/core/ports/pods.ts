@@ -80,3 +80,12 @@ export interface ContainerExit {
 
 /** `config-error` usually means that a Secret, a ConfigMap or one of their keys is missing. */
 export type StartError = 'image-pull' | 'config-error' | 'start-error';
+
+/**
+ * Whether a pod or container started after `time`, in milliseconds. Kubernetes reports whole seconds, so a start in the
+ * same second can't be placed. A caller must choose the safe side for `unknown`.
+ */
+export function startedAfter(startedAt: number, time: number): 'yes' | 'no' | 'unknown' {
+  if (startedAt > time) return 'yes';
+  return startedAt < Math.floor(time / 1_000) * 1_000 ? 'no' : 'unknown';
+}

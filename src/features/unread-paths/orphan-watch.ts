@@ -7,7 +7,7 @@ import type { Call } from '../../core/async/call.ts';
 import { fallBackTo } from '../../core/async/interruption.ts';
 import { locate, noFocus } from '../../core/names/locate.ts';
 import { formatObjectName, type ObjectName } from '../../core/names/names.ts';
-import type { Pod } from '../../core/ports/pods.ts';
+import { type Pod, startedAfter } from '../../core/ports/pods.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import { isDormant, isReconciled, type Workload } from '../../core/ports/workloads.ts';
 import { everyWhileLeading, type Loop } from '../../engine/loops.ts';
@@ -185,7 +185,7 @@ export class OrphanWatch {
     if (isReconciled(workload.kind)) return Date.parse(workload.appliedAt ?? '') > since;
     const all = await this.#options.ports.workloads.pods(workload, call).catch(fallBackTo([], call));
     const { older = [], newer = [] } = Object.groupBy(all, (pod) =>
-      pod.createdAt > since ? 'newer' : 'older',
+      startedAfter(pod.createdAt, since) === 'yes' ? 'newer' : 'older',
     );
     return !older.some(({ phase }) => phase === 'active') && newer.some((pod) => hasStartedWith(pod, name));
   }

@@ -1,6 +1,6 @@
 /** Sorts a workload's pods into those from before its restart and those that have the new value. */
 
-import type { Pod } from '../../../core/ports/pods.ts';
+import { type Pod, startedAfter } from '../../../core/ports/pods.ts';
 import type { EarlierHealth } from '../../../core/reasons/pods.ts';
 import type { Reason } from '../../../core/reasons/reason.ts';
 import { countServing, type FailureRules, findFailure, findPodProblem } from '../../verdict/pod-health.ts';
@@ -42,13 +42,17 @@ function healthOf(pods: readonly Pod[], rules: FailureRules): EarlierHealth | un
 export function isNewPod(pod: Pod, { since, mark, createdFrom, oldRevisions }: NewPods): boolean {
   if (mark !== undefined && pod.restartMark === mark) return true;
   if (pod.revision !== undefined && oldRevisions?.includes(pod.revision) === false) return true;
-  return pod.createdAt > since || pod.createdAt >= (createdFrom ?? Number.POSITIVE_INFINITY);
+  return (
+    startedAfter(pod.createdAt, since) === 'yes' || pod.createdAt >= (createdFrom ?? Number.POSITIVE_INFINITY)
+  );
 }
 
 /** Returns the pods in which a container still runs that started before the Secret changed. */
 export function podsWithOldValue(pods: readonly Pod[], newPods: NewPods): readonly Pod[] {
   return pods.filter(
-    (pod) => !isNewPod(pod, newPods) && (valueReadAt(pod) ?? Number.POSITIVE_INFINITY) <= newPods.since,
+    (pod) =>
+      !isNewPod(pod, newPods) &&
+      startedAfter(valueReadAt(pod) ?? Number.POSITIVE_INFINITY, newPods.since) !== 'yes',
   );
 }
 
@@ -72,7 +76,7 @@ export function withLaterRestart(
     phase === 'active' &&
     restartMark !== undefined &&
     before?.revisions.includes(revision) === false &&
-    createdAt >= Math.floor(newPods.since / 1_000) * 1_000;
+    startedAfter(createdAt, newPods.since) !== 'no';
   const later = revisionsOf(podsWithOldValue(pods, newPods).filter(isLater));
   if (newPods.mark === undefined || later.length !== 1) return newPods;
   const known = [...(before?.revisions ?? []), ...revisionsOf(pods)];

@@ -2,6 +2,7 @@
 
 import { formatFullName } from '../../../core/names/locate.ts';
 import { otherVaultName } from '../../../core/ports/fleet.ts';
+import { startedAfter } from '../../../core/ports/pods.ts';
 import type { SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { Context, View } from '../../../engine/operation.ts';
 import type { Consumer } from '../../../engine/permissions/visible-secrets.ts';
@@ -42,7 +43,10 @@ export async function findLastCopies(
     );
     return (await observeConsumers({ workloads, call }, consumers)).filter(({ reader, pods = [] }) => {
       const at = Date.parse(syncedAt(reader) ?? '');
-      return 'code' in pods || pods.some((pod) => (valueReadAt(pod) ?? Number.POSITIVE_INFINITY) <= at);
+      return (
+        'code' in pods ||
+        pods.some((pod) => startedAfter(valueReadAt(pod) ?? Number.POSITIVE_INFINITY, at) !== 'yes')
+      );
     });
   });
   return (await Promise.all(found)).flat();

@@ -9,6 +9,7 @@ import { type ConsumerProgress, formatWorkload, isOnlyWatched } from '../../../c
 import { recordRolloutBaselines, workloadNameOf } from '../../../changes/delivery/steps/prepare.ts';
 import type { Call } from '../../../core/async/call.ts';
 import { attempt } from '../../../core/async/interruption.ts';
+import { startedAfter } from '../../../core/ports/pods.ts';
 import type { Context } from '../../../engine/operation.ts';
 import {
   type ChangedSecret,
@@ -68,10 +69,9 @@ export function withEarlierBaselines(
   const isOutdated = (old: ConsumerProgress): Promise<boolean> =>
     attempt(call, async () => {
       const pods = await workloads.pods(workloadNameOf(old), call);
-      // Kubernetes reports whole seconds.
-      const earliest = Math.floor(changedAfter / 1_000) * 1_000;
       return pods.some(
-        ({ revision = '', createdAt }) => !old.before?.revisions.includes(revision) && createdAt < earliest,
+        ({ revision = '', createdAt }) =>
+          !old.before?.revisions.includes(revision) && startedAfter(createdAt, changedAfter) === 'no',
       );
     }).recover(() => true);
   return Promise.all(

@@ -81,7 +81,7 @@ export const freeze = defineCommand({
       return { card: nothingCoveredCard(scope, context), unknownNames: unknownScope(typedScope) };
     noteWiderReadings(context, [scope]);
     const beforeSave = (): void =>
-      context.reviewPlan([
+      void context.reviewPlan([
         {
           action: 'freeze',
           name: scope,

@@ -45,7 +45,7 @@ export const thaw = defineCommand({
     const { actor, freezes, call } = context;
     const scope = parseScope(typedScope, cluster);
     requireForScope(context, 'thaw', scope, typedScope);
-    const beforeSave = (): void => context.reviewPlan([{ action: 'thaw', name: scope }]);
+    const beforeSave = (): void => void context.reviewPlan([{ action: 'thaw', name: scope }]);
     const answer = await freezes.thaw(scope, actor, { ...call, beforeSave }, scope === everything);
     if (answer.outcome === 'none') {
       const card = noFreezeCard(context, scope, answer.others);

@@ -3,6 +3,7 @@
 import { fallBackTo } from '../../core/async/interruption.ts';
 import { formatObjectName } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
+import { isDormant } from '../../core/ports/workloads.ts';
 import { listKeys } from '../../core/text.ts';
 import { pathsOf } from '../../engine/permissions/visible-secrets.ts';
 import { includesKey } from '../../keys/selection/missing.ts';
@@ -29,12 +30,18 @@ export async function noteFailingReaders(
     );
     if (cause === undefined) continue;
     addNote(
-      'undeliverable',
+      isIdle(context, reader) ? 'idle-reader-failing' : 'undeliverable',
       permissions.allows(actor, 'read', { namespace: reader.namespace })
         ? `${name} is failing to sync (${cause})`
         : 'an ExternalSecret that you don’t have access to is failing to sync',
     );
   }
+}
+
+/** A Secret without a workload may be an operator's or an Ingress's. */
+function isIdle({ workloads }: PlanContext, { namespace, targetSecret }: SyncedSecret): boolean {
+  const users = workloads.workloadsUsing(namespace, targetSecret);
+  return users.length > 0 && users.every(isDormant);
 }
 
 /** Several missing values are supplied one after the other, so each counts as a repair. */

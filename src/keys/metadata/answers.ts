@@ -20,7 +20,7 @@ export interface Acceptance {
 }
 
 /** The key has had one value up to this version. */
-export interface SameUntil {
+interface SameUntil {
   readonly says: 'same-until';
   readonly key: KeyName;
   readonly version: number;

@@ -33,6 +33,7 @@ const found = [
 
 /** A small sample rarely draws these, which each need several parts together. */
 const rare = [
+  'wiki (reads: several paths); paperless (reads: several paths)',
   'wiki (container: init, mistake: renamed key, timing: after); grafana (action: write in Vault)',
   'wiki (takes: volume, action: leaked, files: read again, earlier: set); grafana (action: leaked, newValue: bad)',
   'wiki (takes: volume, action: leaked, files: read again, earlier: kv delete, report: the secret); grafana (action: leaked, earlier: set, issuer: vendor)',
@@ -65,7 +66,7 @@ test('every rule holds for a fixed sample of generated apps', async () => {
   );
   expect(failures.map(summarize)).toEqual([]);
   // A bot that changed nothing would pass rule L.
-  expect(stories.filter(({ previewed }) => previewed?.restarted.length > 1)).not.toEqual([]);
+  expect(stories.filter(({ previewed }) => previewed?.written.length > 1)).not.toEqual([]);
   // A bot that posted no alerts would pass rule A.
   const stuck = stories.filter(
     ({ first: { truth } }) =>

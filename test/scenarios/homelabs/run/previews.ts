@@ -16,10 +16,9 @@ export interface Previewed extends Conversation {
   readonly restarted: readonly string[];
 }
 
-/** One app of each homelab has its turn, preferably one that shares something. */
+/** One app of each homelab has its turn, preferably one that shares a path. */
 export async function playPreview(mocks: Mocks, { namespace, apps }: Homelab): Promise<[App, Previewed]> {
-  const app =
-    apps.find(({ reads, neighbour }) => reads === 'several paths' || neighbour === 'shared path') ?? apps[0];
+  const app = apps.find(({ reads }) => reads === 'several paths') ?? apps[0];
   const target = pathOf(namespace, app);
   const chat = new Chat(mocks.slack, userOf(namespace), channelOf(namespace, app.name));
   const line = apps.length % 3 === 0 ? `rotate ${target}*` : `leaked ${target}`;

@@ -70,6 +70,7 @@ function describeClients(key: KeyName, target: string): string {
 
 /** Repeats the warnings in the result. */
 export function noteCautions({ addNote }: CommandContext, steps: readonly PlanStep[]): void {
-  for (const { reason, message } of steps)
-    if (reason === 'key-caution' && message !== undefined) addNote?.('scheduled-anyway', message);
+  for (const { reason, message, part } of steps)
+    if (reason === 'key-caution' && message !== undefined)
+      addNote?.('scheduled-anyway', part === undefined ? message : `${part}: ${message}`);
 }

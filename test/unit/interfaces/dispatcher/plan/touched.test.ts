@@ -93,3 +93,16 @@ test('a caution names the secrets that it is about', async () => {
     'shop/app-0 and shop/app-1: Vault keeps only one version',
   );
 });
+
+test('a schedule’s caution names its secret, in the preview and in the result', async () => {
+  const { harness } = withApps(1);
+  harness.vault.put(
+    'shop/ci',
+    { GITHUB_TOKEN: canary },
+    { 'chatelaine-locations': 'GITHUB_TOKEN=vault-only' },
+  );
+  harness.cluster.add(externalSecret('shop/ci', ['shop/ci']));
+  const line = 'secret policy shop/* --every 90d --auto';
+  expect(wordsOf(await harness.ask(line))).toContain('shop/ci: GITHUB_TOKEN looks like');
+  expect(wordsOf(await harness.runAnyway(line))).toContain('shop/ci: GITHUB_TOKEN looks like');
+});

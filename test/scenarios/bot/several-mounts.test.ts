@@ -38,9 +38,10 @@ test.each(shapes)('a namespace is scheduled and rotated in both clusters with %s
   world = await startFleetWorld({ shape });
   await untilLoaded(world);
   const preview = await ask(world, '/secret policy media/* --every 90d --auto');
-  expect((await pressAndSee(world, preview.entry, 'Save policy', { about: 'Scheduled' })).state).toBe(
-    'success',
-  );
+  const saved = await pressAndSee(world, preview.entry, 'Save policy', { about: 'Scheduled' });
+  // One ExternalSecret is pinned to a version.
+  expect(saved.state).toBe('warning');
+  expect(saved.text).toContain('Scheduled, but can’t be rotated yet: 1 key');
   const list = await ask(world, '/secret list jelly');
   expect(list.text).not.toContain('doesn’t manage');
   const rotation = await ask(world, '/secret rotate media/jellyfin');

@@ -37,9 +37,9 @@ test('an alert’s button shows that offer instead of writing', async () => {
 });
 
 test.each([
-  ['another app’s first value', Date.now(), true],
-  ['an old value', 1, false],
-])('with %s, the reminder stays: %s', async (_, at, stays) => {
+  ['another app’s first value', true, Date.now()],
+  ['an old value', false, 1],
+])('with %s, the reminder stays: %s', async (_, stays, at) => {
   const { harness, offer } = inEmptyVault();
   harness.vault.store.write('other', { data: { key: 'value' }, cas: 0, who: 'setup', at });
   expect(wordsOf(await offer()).includes(reminder)).toBe(stays);

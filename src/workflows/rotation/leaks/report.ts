@@ -46,7 +46,7 @@ export function leakReportCards(state: BatchState, { actor, requestId }: Operati
           : `Replaced with a new value (v${each.version}).${deletion}`;
         return formatBullet(
           itemLabel(each),
-          [result, ...touchedLines([each]), explainItem(each)].filter(Boolean).join(' '),
+          [result, explainItem(each), ...touchedLines([each])].filter(Boolean).join(' '),
         );
       }),
     ...deletionLines(state),

@@ -4,6 +4,7 @@ import { silentLog } from '../../../../src/core/log.ts';
 import { followOpenResults, openResults } from '../../../../src/features/overview/open-results.ts';
 import { MetadataCache } from '../../../../src/keys/catalog/metadata-cache.ts';
 import { fault } from '../../../support/fake-vault.ts';
+import { FakeWorker, rejectNewValues } from '../../../support/fake-worker.ts';
 import { fastClock } from '../../../support/fast-clock.ts';
 import { openHarness } from '../../../support/harness.ts';
 import { waitFor } from '../../../support/until.ts';
@@ -13,9 +14,9 @@ afterEach(() => stop.abort());
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 
-function openBot() {
+function openBot(options = {}) {
   stop = new AbortController();
-  const harness = openHarness();
+  const harness = openHarness(options);
   const { vault, cluster, records, operations, view } = harness;
   const clock = fastClock(6000);
   const updates = [];
@@ -96,4 +97,21 @@ test('a report of a namespace that leaves steps by hand isn’t followed, becaus
   const { afterChecks, stored } = await leaveLeakOpen('media');
   await afterChecks();
   expect(await stored()).toEqual([]);
+});
+
+test('a rotation whose automatic undo was frozen is out of date once someone has undone it', async () => {
+  const bot = openBot({ worker: new FakeWorker() });
+  const { cluster, ask, runAnyway, afterChecks } = bot;
+  rejectNewValues(bot);
+  const pods = cluster.pods.bind(cluster);
+  let freezing;
+  cluster.pods = async (name) => {
+    if (cluster.restarted.length > 0) await (freezing ??= ask('secret freeze media --reason release'));
+    return pods(name);
+  };
+  await ask('secret rotate media/jellyfin api-key');
+  expect(await afterChecks()).toEqual([]);
+  await ask('secret thaw media');
+  await runAnyway('secret undo media/jellyfin');
+  expect(await afterChecks()).toMatchObject([{ title: 'This result for media/jellyfin is out of date' }]);
 });

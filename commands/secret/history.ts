@@ -6,7 +6,6 @@ import { type CommandReply, type Inline, mentionActor, type Text } from '../../s
 import { quoted } from '../../src/core/cards/message.ts';
 import type { SecretMetadata } from '../../src/core/ports/vault.ts';
 import type { ResultEntry } from '../../src/core/result/schema.ts';
-import type { Secret } from '../../src/engine/permissions/visible-secrets.ts';
 import { secretTarget } from '../../src/interfaces/dispatcher/arguments/schemas.ts';
 import { commandPart, defineCommand } from '../../src/interfaces/dispatcher/command.ts';
 import { describeAction, describeChangeOutcome } from '../../src/keys/metadata/change-cards.ts';
@@ -48,14 +47,10 @@ export const history = defineCommand({
   repeatsPerStage: true,
   args: schema,
   positional: ['target'],
+  forUnknown: (context, { target }, error) => commandPart(context, 'unreadHistory')(context, target, error),
   async handler(context, { target }) {
     const { secrets, vault, call } = context;
-    let secret: Secret;
-    try {
-      secret = secrets.find(target, 'read');
-    } catch (error) {
-      return commandPart(context, 'unreadHistory')(context, target, error);
-    }
+    const secret = secrets.find(target, 'read');
     const all = await Promise.all(
       secret.paths.map(async (path) => ({ path, metadata: await vault.metadata(path, call) })),
     );

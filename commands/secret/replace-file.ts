@@ -1,9 +1,10 @@
-/** Lets `secret rotate` and `secret set` continue with a SOPS file if no other secret has the name. */
+/** What `secret rotate`, `secret set` and `secret undo` do with a SOPS file. */
 
 import type { CommandReply } from '../../src/core/cards/card.ts';
+import { errorBeforeChange } from '../../src/core/errors.ts';
 import type { KeyName } from '../../src/core/names/names.ts';
 import { type CommandContext, commandPart } from '../../src/interfaces/dispatcher/command.ts';
-import { findInstead } from '../../src/workflows/bootstrap/find.ts';
+import type { FoundSecret } from '../../src/workflows/bootstrap/find.ts';
 import type { BootstrapSecret } from '../../src/workflows/bootstrap/secret.ts';
 import type { RecipeOptions } from '../../src/workflows/rotation/kinds/definition.ts';
 
@@ -15,8 +16,6 @@ export interface FileReplacement {
   /** One file for each key, in their order. */
   readonly fromFile?: readonly string[] | undefined;
   readonly reason: string | undefined;
-  /** The flags that were given, but only apply to values in Vault. */
-  readonly notApplicable: readonly string[];
 }
 
 declare module '../../src/interfaces/dispatcher/command.ts' {
@@ -26,39 +25,58 @@ declare module '../../src/interfaces/dispatcher/command.ts' {
       secret: BootstrapSecret,
       request: FileReplacement,
     ): Promise<CommandReply>;
+    undoFileReplacement(
+      context: CommandContext,
+      secret: BootstrapSecret,
+      reason: string | undefined,
+    ): Promise<CommandReply>;
   }
 }
 
-interface Arguments extends RecipeOptions, Pick<FileReplacement, 'fromFile'> {
+interface Common {
   readonly target: string;
-  readonly properties: readonly KeyName[];
   readonly reason?: string | undefined;
   readonly confirm?: boolean | undefined;
 }
 
-/** Returns a handler for the command's error. It rethrows that error unless a bootstrap secret has the name. */
-export function orReplaceFile(
+interface Arguments extends Common, RecipeOptions, Pick<FileReplacement, 'fromFile'> {
+  readonly properties: readonly KeyName[];
+}
+
+export function replaceFile(
   context: CommandContext,
   command: FileReplacement['command'],
-  {
-    target,
-    properties: keys,
-    reason,
-    fromFile,
-    kind,
-    length,
-    alphabet,
-    confirm: _confirm,
-    ...others
-  }: Arguments,
-): (error: unknown) => Promise<CommandReply> {
-  return async (error) => {
-    const { secret } = await findInstead(context, target, error);
-    const format = (kind ?? length ?? alphabet) === undefined ? undefined : { kind, length, alphabet };
-    const notApplicable = Object.entries(others).flatMap(([name, value]) =>
-      value === undefined ? [] : `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
-    );
-    const request = { command, keys, format, fromFile, reason, notApplicable };
-    return commandPart(context, 'replaceBootstrapSecret')(context, secret, request);
-  };
+  { secret }: FoundSecret,
+  { properties: keys, fromFile, kind, length, alphabet, ...others }: Arguments,
+): Promise<CommandReply> {
+  assertNoOtherFlags(secret, others);
+  const format = (kind ?? length ?? alphabet) === undefined ? undefined : { kind, length, alphabet };
+  const request = { command, keys, format, fromFile, reason: others.reason };
+  return commandPart(context, 'replaceBootstrapSecret')(context, secret, request);
+}
+
+export function undoFile(
+  context: CommandContext,
+  { secret }: FoundSecret,
+  args: Common,
+): Promise<CommandReply> {
+  assertNoOtherFlags(secret, args);
+  return commandPart(context, 'undoFileReplacement')(context, secret, args.reason);
+}
+
+/** The other flags only apply to values in Vault. */
+function assertNoOtherFlags(
+  { name }: BootstrapSecret,
+  { target: _target, reason: _reason, confirm: _confirm, ...others }: Common,
+): void {
+  const flags = Object.entries(others).flatMap(([flag, value]) =>
+    value === undefined ? [] : `\`--${flag.replace(/[A-Z]/g, '-$&').toLowerCase()}\``,
+  );
+  if (flags.length === 0) return;
+  throw errorBeforeChange({
+    code: 'bad-argument',
+    activity: `changing ${name}`,
+    problem: `${name} is in a SOPS file, so you can’t specify ${flags.join(' or ')}`,
+    next: 'Run the command again without that.',
+  });
 }

@@ -6,9 +6,6 @@ import type { ClusterSurvey } from '../core/ports/survey.ts';
 /** The Helm release name, which is also the name of the objects that the chart creates. */
 export const releaseName = 'chatelaine' as ResourceName;
 
-/** The Secret whose keys the chart mounts as files. */
-export const tokensSecretName = `${releaseName}-tokens` as ResourceName;
-
 /** The shell command that runs the CLI in one of the bot's pods, which has the configuration and the keys. */
 export function installedCli(
   namespace: string,

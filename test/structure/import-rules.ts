@@ -132,6 +132,7 @@ const siblings: Readonly<Record<string, readonly string[]>> = {
   'src/workflows/review': ['src/workflows/freeze', 'src/workflows/proposals'],
   'src/workflows/gate': ['src/workflows/lost-data', 'src/workflows/proposals'],
   'src/workflows/todo': [
+    'src/workflows/bootstrap',
     'src/workflows/new-values',
     'src/workflows/freeze',
     'src/workflows/health',

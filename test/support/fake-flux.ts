@@ -19,9 +19,10 @@ export class FakeFlux implements Deployer {
   /** The outcome is held back until this resolves. */
   held: Promise<void> | undefined;
   readonly asked: { readonly wanted: CommitToApply; readonly mark: string }[] = [];
+  #applied: readonly CommitToApply['commit'][] = [];
 
   async deployments() {
-    return fluxDeployments(this.sight);
+    return { ...fluxDeployments(this.sight), commitsOf: () => this.#applied };
   }
 
   reviewedSources(objects: readonly NamespacedObject[]) {
@@ -32,6 +33,8 @@ export class FakeFlux implements Deployer {
     this.asked.push({ wanted, mark });
     if (this.delay !== undefined) await wanted.onDelay?.(this.delay);
     await this.held;
-    return this.outcome ?? { state: 'applied', commit: wanted.commit };
+    const outcome = this.outcome ?? { state: 'applied', commit: wanted.commit };
+    if (outcome.state === 'applied') this.#applied = [outcome.commit];
+    return outcome;
   }
 }

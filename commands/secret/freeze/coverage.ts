@@ -20,6 +20,8 @@ import {
 } from '../../../src/engine/permissions/freeze-scope.ts';
 import { mountViews } from '../../../src/engine/views.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { prefetchCatalog } from '../../../src/workflows/bootstrap/catalog.ts';
+import { isFromGit } from '../../../src/workflows/bootstrap/secret.ts';
 import { freezableNames, touchedInClusters } from '../../../src/workflows/freeze/touched-clusters.ts';
 import { touchedByProposal } from '../../../src/workflows/proposals/scope.ts';
 import { scanProposals } from '../../../src/workflows/proposals/stored-proposals.ts';
@@ -142,6 +144,9 @@ async function coveredOtherwise(
     .flatMap((list) => (list.state === 'installed' ? list.certificates : []))
     .filter((each) => blocks(scope, [each.namespace, formatObjectName(each)]));
   if (matching.length > 0) return count(new Set(matching.map(formatObjectName)).size, 'certificate');
+  const { secrets } = await prefetchCatalog(context)();
+  const files = secrets.filter((each) => isFromGit(each) && blocks(scope, [each.name]));
+  if (files.length > 0) return count(files.length, 'bootstrap secret');
   // A namespace without an ExternalSecret may have apps that read Vault directly, or that use a copy of a Secret.
   const existing = await Promise.all(views.map(({ cluster }) => cluster.namespaces(call)));
   const namespaces = new Set(existing.flatMap((list) => list ?? []).filter((each) => blocks(scope, [each])));

@@ -9,7 +9,10 @@ import { count, listKeys, listUpTo, nameOrCount } from '../../../src/core/text.t
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { LeakedObject } from '../../../src/keys/leaks/leaked-objects.ts';
 import { type BootstrapCatalog, readCatalog } from '../../../src/workflows/bootstrap/catalog.ts';
+import { progressOfLeak } from '../../../src/workflows/bootstrap/leak-progress.ts';
+import { keysToName } from '../../../src/workflows/bootstrap/leak-wording.ts';
 import { findRemains, pathsOfLeaks, type Remains } from '../../../src/workflows/bootstrap/leaks.ts';
+import { mayBeOfFile } from '../../../src/workflows/bootstrap/past-leaks.ts';
 import { isFromGit, mayAccess } from '../../../src/workflows/bootstrap/secret.ts';
 import { describeUnreadFiles } from '../../../src/workflows/bootstrap/unread.ts';
 import type { BatchPlan } from '../../../src/workflows/rotation/batch/state.ts';
@@ -56,16 +59,15 @@ export async function checkReplacedFiles(
   context: CommandContext,
   leaks: readonly LeakedObject[],
 ): Promise<readonly string[]> {
-  const comparable = leaks.filter(
-    ({ kind, file }) => file !== undefined || kind === 'age-key' || kind === 'manifest',
-  );
+  const comparable = leaks.filter(mayBeOfFile);
   if (comparable.length === 0 || context.gitHost === undefined) return [];
   const catalog = await readCatalog(context, undefined, pathsOfLeaks(comparable));
   return comparable.flatMap((leak) => {
     const remains = findRemains(catalog, leak);
-    if (remains?.isUnreplaced) throw unreplaced(leak, remains.names);
+    if (remains?.isUnreplaced) throw unreplaced(leak, remains);
     assertComparable(context, catalog, leak, remains);
-    if (leak.kind === 'age-key') return unlocatedRemark(context, catalog);
+    if (leak.kind === 'age-key')
+      return [...unseenRemark(catalog, leak), ...unlocatedRemark(context, catalog)];
     return remains.names.length === 0
       ? []
       : `These keys in ${leak.target} haven’t changed since the report: ${listKeys(remains.names)}.`;
@@ -98,6 +100,12 @@ function assertComparable(
     );
 }
 
+function unseenRemark({ listing }: BootstrapCatalog, leak: LeakedObject): readonly string[] {
+  const progress = (listing && progressOfLeak(listing, leak)) ?? [];
+  const paths = progress.filter(({ state }) => state === 'unreplaced').map(({ path }) => path);
+  return paths.length === 0 ? [] : [`Chatelaine hasn’t seen every value replaced in ${listUpTo(paths, 10)}.`];
+}
+
 /** A generator or a remote base can apply a SOPS file that the catalog doesn't have. */
 function unlocatedRemark(context: CommandContext, { secrets }: BootstrapCatalog): readonly string[] {
   const names = secrets
@@ -108,15 +116,27 @@ function unlocatedRemark(context: CommandContext, { secrets }: BootstrapCatalog)
     : [`Chatelaine found no SOPS file for ${listUpTo(names, 5)}, so check that the key opens none.`];
 }
 
-function unreplaced(leak: LeakedObject, names: readonly string[]): Error {
+function describeRemains(
+  leak: LeakedObject,
+  { names, isPlain }: Remains,
+): readonly [problem: string, step: string] {
   const { kind, target } = leak;
-  const [problem, step] =
-    kind === 'age-key'
-      ? [`${nameLeakedObject(leak)} still opens ${nameOrCount(names, 'file')}`, `Finish ${ageKeyRunbook}`]
-      : [
-          `the ciphertext of ${listKeys(names)} in ${target} hasn’t changed since the report, so the file still has the leaked value`,
-          `Replace it with ${commandExample('secret rotate', { target })}`,
-        ];
+  if (kind === 'age-key')
+    return [`${nameLeakedObject(leak)} still opens ${nameOrCount(names, 'file')}`, `Finish ${ageKeyRunbook}`];
+  if (isPlain)
+    return [
+      `${target} still has ${listKeys(names)} in plaintext`,
+      'Encrypt a new value with sops in your own pull request',
+    ];
+  return [
+    `the ciphertext of ${listKeys(names)} in ${target} hasn’t changed since the report, so the file still has the leaked value`,
+    `Replace it with ${commandExample('secret rotate', { target, properties: keysToName(names) })}`,
+  ];
+}
+
+function unreplaced(leak: LeakedObject, remains: Remains): Error {
+  const { target } = leak;
+  const [problem, step] = describeRemains(leak, remains);
   return errorBeforeChange({
     code: 'bad-argument',
     activity: `closing the leak in ${target}`,

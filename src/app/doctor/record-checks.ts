@@ -7,6 +7,7 @@ import { unrecordedWrites } from '../../keys/catalog/unrecorded-writes.ts';
 import { leakMemory } from '../../keys/leaks/leak-memory.ts';
 import { leakedObjects } from '../../keys/leaks/leaked-objects.ts';
 import { rolePolicies } from '../../keys/records/role-policies.ts';
+import { closedFileLeaks } from '../../workflows/bootstrap/past-leaks.ts';
 import { announcedFreezes } from '../../workflows/freeze/announced-freezes.ts';
 import { freezeRecord } from '../../workflows/freeze/state.ts';
 import { confirmationRecords } from '../../workflows/health/confirmations.ts';
@@ -38,6 +39,7 @@ export function recordChecks(operations: readonly Operation[] | undefined): read
     checkOf(rolePolicies),
     checkOf(scheduleProblems),
     checkOf(unapprovedMerges),
+    checkOf(closedFileLeaks),
     checkOf(unrecordedWrites),
     checkOf(valueRequests),
     checkOf(welcomedUsers),

@@ -1,8 +1,12 @@
 /** Describes a bootstrap secret in the same words for every view, and for JSON output. */
 
 import { formatWorkload } from '../../changes/delivery/state.ts';
+import type { Call } from '../../core/async/call.ts';
+import { fallBackTo } from '../../core/async/interruption.ts';
+import { withFullStop } from '../../core/cards/card.ts';
 import { keysOf } from '../../core/formats/sops/summary.ts';
 import { formatFullName } from '../../core/names/locate.ts';
+import { describeReason } from '../../core/reasons/reason.ts';
 import type { ResultEntry } from '../../core/result/schema.ts';
 import { listInProse, listUpTo } from '../../core/text.ts';
 import type { Fleet } from '../../engine/operation.ts';
@@ -43,4 +47,19 @@ export function bootstrapFacts(fleet: Fleet, secret: BootstrapSecret): ResultEnt
     appliedBy: appliersOf(secret),
     workloads: workloadsOfFile(fleet, secret)?.map(formatWorkload),
   };
+}
+
+/** Names the well-known resources that read the file's Secrets through the API, such as a ClusterIssuer. */
+export async function describeOtherReaders(
+  fleet: Fleet,
+  secret: BootstrapSecret,
+  call: Call,
+): Promise<readonly string[]> {
+  if (workloadsOfFile(fleet, secret)?.length !== 0) return [];
+  const { workloads } = fleet.viewOf(secret.view);
+  const secrets = secret.secrets.map(({ namespace, name }) => ({ namespace, name, keys: undefined }));
+  const found = await workloads.explainUnusedSecrets(secrets, call).catch(fallBackTo([], call));
+  return found
+    .filter(({ reason }) => reason.code === 'read-by-resource' || reason.code === 'read-on-demand')
+    .map(({ name, reason }) => withFullStop(`Secret ${name}: ${describeReason(reason)}`));
 }

@@ -6,12 +6,13 @@ import { joinSections, type Section } from '../../core/cards/sections.ts';
 import { ageKeyRunbook, keysOf } from '../../core/formats/sops/summary.ts';
 import { formatFullName } from '../../core/names/locate.ts';
 import { KeyName } from '../../core/names/names.ts';
-import { listKeys, listUpTo } from '../../core/text.ts';
+import { listUpTo } from '../../core/text.ts';
 import type { CommandContext } from '../../interfaces/dispatcher/command.ts';
 import type { LeakedObject } from '../../keys/leaks/leaked-objects.ts';
 import { type BootstrapCatalog, describeGap } from '../../workflows/bootstrap/catalog.ts';
 import type { FoundSecret } from '../../workflows/bootstrap/find.ts';
-import { findRemains } from '../../workflows/bootstrap/leaks.ts';
+import { type LeakWithProgress, progressOfLeak } from '../../workflows/bootstrap/leak-progress.ts';
+import { openedFileLines } from '../../workflows/bootstrap/leak-wording.ts';
 import { type BootstrapSecret, mayAccess, usersOf } from '../../workflows/bootstrap/secret.ts';
 import {
   findWaitingPullRequests,
@@ -20,13 +21,14 @@ import {
 } from '../../workflows/proposals/waiting.ts';
 import { describeLeakedObject, readObjectWork } from '../../workflows/todo/leaked-objects.ts';
 import { workFacts } from '../../workflows/todo/wording.ts';
-import { bootstrapFacts, describeApplier } from './describe.ts';
+import { bootstrapFacts, describeApplier, describeOtherReaders } from './describe.ts';
 
 export async function showBootstrapSecret(
   context: CommandContext,
   { secret, catalog }: FoundSecret,
 ): Promise<CommandReply> {
-  const [work, pullRequests] = await Promise.all([
+  const [readers, work, pullRequests] = await Promise.all([
+    describeOtherReaders(context.fleet, secret, context.call),
     readObjectWork(context.records, (leak) => concerns(leak, secret), context.call),
     findWaitingPullRequests(
       context,
@@ -41,7 +43,7 @@ export async function showBootstrapSecret(
     ...joinSections(
       { lines: leaks.flatMap((leak) => leakLines(catalog, secret, leak)) },
       describe(context, secret),
-      { lines: gaps },
+      { lines: [...readers, ...gaps] },
       pullRequestSection(pullRequests),
     ),
   };
@@ -82,20 +84,16 @@ function titleOf({ name, path, problem, isAgeKey }: BootstrapSecret, isLeaked: b
   return `${name} is ${name.endsWith(path) ? '' : 'stored in '}a SOPS file`;
 }
 
-function leakLines(catalog: BootstrapCatalog, secret: BootstrapSecret, leak: LeakedObject): readonly Text[] {
+function leakLines(
+  { listing }: BootstrapCatalog,
+  secret: BootstrapSecret,
+  leak: LeakedObject,
+): readonly Text[] {
   // Its record names files in other namespaces.
   if (!isOwn(leak, secret))
     return [`An age key that opens this file, or an earlier version, has leaked. Follow ${ageKeyRunbook}.`];
-  const remains = leak.ciphertexts && findRemains(catalog, leak);
-  if (remains === undefined || remains.unread.length > 0) return [describeLeakedObject(leak)];
-  if (remains.names.length > 0)
-    return [describeLeakedObject(leak), `Not replaced since the report: ${listKeys(remains.names)}.`];
-  return [
-    [
-      'The leaked ciphertext is gone, but re-encrypting the same value does that too. Once the old value no longer works, run ',
-      botCommand('secret leaked', { scopes: [leak.target], replaced: true }),
-    ],
-  ];
+  const described: LeakWithProgress = { ...leak, progress: listing && progressOfLeak(listing, leak) };
+  return [describeLeakedObject(described), ...openedFileLines(described)];
 }
 
 function describe(context: CommandContext, secret: BootstrapSecret): Section {

@@ -7,15 +7,15 @@ import type { CommandContext } from '../../interfaces/dispatcher/command.ts';
 import { describeGap } from '../../workflows/bootstrap/catalog.ts';
 import type { FoundSecret } from '../../workflows/bootstrap/find.ts';
 import { usersOf } from '../../workflows/bootstrap/secret.ts';
-import { bootstrapFacts } from './describe.ts';
+import { bootstrapFacts, describeOtherReaders } from './describe.ts';
 
 const maxListed = 25;
 
-export function showBootstrapUsers(
-  { fleet }: CommandContext,
+export async function showBootstrapUsers(
+  { fleet, call }: CommandContext,
   { secret, catalog }: FoundSecret,
   keys: readonly string[],
-): CommandReply {
+): Promise<CommandReply> {
   const { name, secrets } = secret;
   const users = usersOf(fleet, secret);
   const why =
@@ -26,7 +26,11 @@ export function showBootstrapUsers(
     card: {
       state: users === undefined ? 'warning' : 'info',
       title: titleOf(name, users),
-      lines: [...(users === undefined ? [why] : linesOf(users, keys)), ...catalog.gaps.map(describeGap)],
+      lines: [
+        ...(users === undefined ? [why] : linesOf(users, keys)),
+        ...(await describeOtherReaders(fleet, secret, call)),
+        ...catalog.gaps.map(describeGap),
+      ],
       details: ['Only workloads and Flux objects were checked. An operator may read the Secret too.'],
       actions: [{ label: 'Status', command: botCommand('secret status', { target: name }) }],
     },

@@ -1,11 +1,12 @@
 /** Tells the user what is left to do after `init`. */
 
 import { plainText } from '../../core/cards/card.ts';
+import { tokensSecretName } from '../../core/names/own-secret.ts';
 import { sanitise } from '../../core/sanitize.ts';
 import { count, listInProse } from '../../core/text.ts';
 import { checkApprovers } from '../../setup/config/doctor.ts';
 import type { Configuration } from '../../setup/config/schema/schema.ts';
-import { installedCli, tokensSecretName } from '../../setup/release.ts';
+import { installedCli } from '../../setup/release.ts';
 import { type Chart, isFluxBefore, skipsVerification } from './chart-source.ts';
 import { saveUntracked } from './checkout.ts';
 import type { Prompt } from './interview/prompt.ts';

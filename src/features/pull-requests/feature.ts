@@ -1,5 +1,6 @@
 /** Pull requests for new and removed secrets and for encrypted files, until they are live. */
 
+import { checkOf } from '../../engine/doctor.ts';
 import { gitopsOf } from '../../setup/config/fleet-layout.ts';
 import type { Feature } from '../feature.ts';
 import { unreadPathsFeature } from '../unread-paths/feature.ts';
@@ -7,7 +8,9 @@ import { applyOperation } from './apply/apply.ts';
 import { createManifestServices, createProposalServices } from './create-services.ts';
 import { pathConventionCheck } from './doctor.ts';
 import { replaceBootstrapSecret, replacementHandler, replacementKind } from './encrypted/command.ts';
+import { failedReplacements } from './encrypted/failures.ts';
 import { replaceOperation } from './encrypted/operation.ts';
+import { undoFileReplacement } from './encrypted/undo.ts';
 import { approval } from './guard.ts';
 import { pullRequestTasks } from './home-tasks.ts';
 import { proposeSecret } from './new-command/handler.ts';
@@ -35,5 +38,6 @@ export const pullRequestsFeature: Feature = {
     gitHost && ownCluster
       ? [pathConventionCheck(ownCluster, gitHost, gitopsOf(configuration).secretPath)]
       : [],
-  commandParts: { proposeSecret, replaceBootstrapSecret },
+  records: [checkOf(failedReplacements)],
+  commandParts: { proposeSecret, replaceBootstrapSecret, undoFileReplacement },
 };

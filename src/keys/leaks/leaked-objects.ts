@@ -64,6 +64,13 @@ const StoredLeak = z.strictObject({
   workloads: z.array(z.string()).readonly().optional(),
   /** The hashes of the file's leaked ciphertexts. */
   ciphertexts: z.array(z.string()).readonly().optional(),
+  /** The names of the file's keys that were merged in plaintext. No hash is stored, because it could reveal a value. */
+  plain: z.array(z.string()).readonly().optional(),
+  /** For an age key: the values that pull requests have replaced since, each with the hash of the displaced ciphertext. */
+  replaced: z
+    .array(z.strictObject({ file: z.string(), key: z.string(), before: z.string() }))
+    .readonly()
+    .optional(),
   /** The files that an age key opened at the time of the report. */
   opens: z.array(z.string()).readonly().optional(),
   reportedAt: z.iso.datetime(),
@@ -142,11 +149,13 @@ function joinReports(earlier: StoredLeak, later: LeakedObject): LeakedObject | u
   const ofFile = {
     ciphertexts: union(earlier.ciphertexts, later.ciphertexts),
     opens: union(earlier.opens, later.opens),
+    plain: union(earlier.plain, later.plain),
   };
   const isCovered = [
     [keys, known],
     [ofFile.ciphertexts, earlier.ciphertexts],
     [ofFile.opens, earlier.opens],
+    [ofFile.plain, earlier.plain],
   ].every(([joined, before]) => joined?.length === before?.length);
   return isCovered
     ? undefined
@@ -197,6 +206,17 @@ export class LeakedObjects {
       const earlier = before?.record?.lastRotation === leak.lastRotation ? before?.record : undefined;
       const after = earlier === undefined ? leak : joinReports(earlier, leak);
       if (after === undefined || (await this.#records.save(before, after, call)) !== undefined) return;
+    }
+  }
+
+  /** Changes the record, unless it has been closed or reported anew. `change` runs again after a conflict. */
+  async amend(leak: LeakedObject, call: Call, change: (now: LeakedObject) => LeakedObject): Promise<void> {
+    for (;;) {
+      call.signal.throwIfAborted();
+      const stored = await this.#records.get(call, idOf(leak));
+      const now = stored?.record;
+      if (now === undefined || !isObject(now) || now.reportedAt !== leak.reportedAt) return;
+      if ((await this.#records.save(stored, change(now), call)) !== undefined) return;
     }
   }
 

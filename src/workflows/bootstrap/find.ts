@@ -9,13 +9,14 @@ import {
   errorBeforeChange,
   isKnownError,
 } from '../../core/errors.ts';
-import { locateName, noFocus } from '../../core/names/locate.ts';
+import { formatPlainName, locateName, noFocus } from '../../core/names/locate.ts';
 import { formatObjectName } from '../../core/names/names.ts';
+import { runsPods } from '../../core/ports/workloads.ts';
 import { quote } from '../../core/sanitize.ts';
 import type { RequestContext } from '../../engine/operation.ts';
 import { type BootstrapCatalog, type CatalogSource, describeGap, readCatalog } from './catalog.ts';
 import { encryptedSuffix } from './files.ts';
-import { type BootstrapSecret, isFromGit, mayAccess } from './secret.ts';
+import { type BootstrapSecret, isFromGit, mayAccess, workloadsOfFile } from './secret.ts';
 import { unreadGap } from './unread.ts';
 
 /** Its path, also without the suffix (`talos/talsecret`), and its Secrets. None has a cluster. */
@@ -38,7 +39,7 @@ export function secretsNamed(secrets: readonly BootstrapSecret[], typed: string)
   );
 }
 
-export function visibleSecretsNamed(
+function visibleSecretsNamed(
   viewer: Pick<CatalogSource, 'fleet' | 'actor'>,
   { secrets }: BootstrapCatalog,
   typed: string,
@@ -51,24 +52,56 @@ export interface FoundSecret {
   readonly catalog: BootstrapCatalog;
 }
 
+export interface FileSearch {
+  readonly typed: string;
+  readonly keys: readonly string[];
+  /** The secrets from Vault that the word could mean, as the name of a workload. */
+  namesInVault(): readonly string[];
+}
+
 /**
  * Looks for a bootstrap secret after the search for an ExternalSecret or a certificate has thrown `error`. Throws that
  * error if there is none, or if the name is an ExternalSecret's after all. Throws ambiguous-secret.
  */
 export async function findInstead(
   context: CatalogSource & Pick<RequestContext, 'secrets'>,
-  typed: string,
+  search: FileSearch,
   error: unknown,
 ): Promise<FoundSecret> {
+  const { typed } = search;
   if (!isUnknownName(error) || isExternalSecret(context, typed)) throw error;
   const catalog = await readCatalog(context);
   const visible = visibleSecretsNamed(context, catalog, typed);
   const named = visible.some(isFromGit) ? visible.filter(isFromGit) : visible;
-  const [secret, another] = named;
-  if (secret !== undefined && another === undefined) return { secret, catalog };
-  if (secret !== undefined) throw ambiguous(typed, named);
+  const [secret, ...others] = named.length > 0 ? named : secretsOfWorkload(context, catalog, search);
+  if (secret !== undefined) {
+    const rivals = [...others.map(({ name }) => name), ...(named.length > 0 ? [] : search.namesInVault())];
+    if (rivals.length === 0) return { secret, catalog };
+    throw ambiguous(typed, [secret.name, ...rivals], named.length > 0);
+  }
   const gap = catalog.gaps.find(({ isLasting }) => !isLasting) ?? unreadGap(context, catalog);
   throw withGap(error, gap && describeGap(gap));
+}
+
+/** The files that a workload of this name uses, and that have the typed keys. */
+function secretsOfWorkload(
+  viewer: Pick<CatalogSource, 'fleet' | 'actor'>,
+  { secrets }: BootstrapCatalog,
+  { typed, keys }: FileSearch,
+): readonly BootstrapSecret[] {
+  const { cluster, name } = locateName(noFocus, typed.toLowerCase());
+  const isUsed = (secret: BootstrapSecret): boolean =>
+    (workloadsOfFile(viewer.fleet, secret) ?? []).some(
+      (each) => runsPods(each.kind) && [each.name, formatPlainName(each)].some((own) => own === name),
+    );
+  return secrets.filter(
+    (each) =>
+      each.file !== undefined &&
+      (cluster ?? each.view.focus) === each.view.focus &&
+      keys.every((key) => each.file?.values.some((value) => value.key === key)) &&
+      isUsed(each) &&
+      mayAccess(viewer, 'read', each),
+  );
 }
 
 /** A path with several directories isn't even a valid name of an ExternalSecret. */
@@ -93,12 +126,13 @@ function isExternalSecret({ secrets }: Pick<RequestContext, 'secrets'>, typed: s
   }
 }
 
-function ambiguous(typed: string, named: readonly BootstrapSecret[]): Error {
-  const candidates = named.map(({ name }) => name);
+function ambiguous(typed: string, candidates: readonly string[], isOwnName: boolean): Error {
   return errorBeforeChange({
     code: 'ambiguous-secret',
     activity: `looking for ${quote(typed)}`,
-    problem: `${named.length} bootstrap secrets have that name`,
+    problem: isOwnName
+      ? `${candidates.length} bootstrap secrets have that name`
+      : `that workload uses ${candidates.length} secrets`,
     next: `Specify one of: ${candidates.slice(0, 5).join(', ')}.`,
     candidates,
     argument: 'target',

@@ -6,9 +6,11 @@ import { everyNamespace, formatObjectName } from '../../core/names/names.ts';
 import type { Fleet } from '../../engine/operation.ts';
 import type { LeakedObject, LeakedObjectName } from '../../keys/leaks/leaked-objects.ts';
 import type { BootstrapCatalog, CatalogGap } from './catalog.ts';
-import type { FileListing } from './files.ts';
+import { type FileListing, mayBeEncrypted, type RepositoryFile } from './files.ts';
 import { type BootstrapSecret, usersOf } from './secret.ts';
 import { unreadFiles } from './unread.ts';
+
+type Listed = Pick<BootstrapCatalog, 'listing' | 'gaps'>;
 
 /** A record has to fit into a Lease. */
 const maxStored = 500;
@@ -54,7 +56,7 @@ export function leakOfAgeKey(
   };
 }
 
-function filesFor({ listing }: BootstrapCatalog, recipient: string): readonly string[] {
+function filesFor({ listing }: Listed, recipient: string): readonly string[] {
   return (listing?.files ?? []).flatMap(({ path, summary }) =>
     'recipients' in summary && summary.recipients.includes(recipient) ? path : [],
   );
@@ -93,6 +95,8 @@ export interface Remains {
   readonly names: readonly string[];
   /** Whether that shows that the leak is still open. A report of a whole file may cover keys that aren't secret. */
   readonly isUnreplaced: boolean;
+  /** Set if `names` are keys in plaintext. */
+  readonly isPlain?: true;
   /** The files that may have a leaked value, and that couldn't be read. */
   readonly unread: readonly string[];
 }
@@ -103,7 +107,7 @@ export function pathsOfLeaks(leaks: readonly LeakedObject[]): readonly string[] 
 }
 
 /** Undefined if the files couldn't be listed. Nothing here can show that a value was replaced. */
-export function findRemains(catalog: BootstrapCatalog, leak: LeakedObject): Remains | undefined {
+export function findRemains(catalog: Listed, leak: LeakedObject): Remains | undefined {
   const { listing, gaps } = catalog;
   // The inventory leads to the files with other names.
   const isNeeded = ({ source }: CatalogGap): boolean => source === 'files' || leak.kind === 'age-key';
@@ -116,7 +120,15 @@ export function findRemains(catalog: BootstrapCatalog, leak: LeakedObject): Rema
   const remains = findLeakedValues(listing, leak);
   // A file that is gone may have been moved.
   if (own === undefined) return { ...remains, unread: unreadFiles(catalog) };
+  const plain = stillPlain(own, leak);
+  if (plain.length > 0) return { names: plain, isUnreplaced: true, isPlain: true, unread: [] };
   return { ...remains, unread: 'problem' in own.summary ? [own.path] : [] };
+}
+
+function stillPlain(file: RepositoryFile, { plain = [] }: LeakedObject): readonly string[] {
+  const { summary } = file;
+  if ('problem' in summary) return mayBeEncrypted(file) ? [] : plain;
+  return plain.filter((key) => summary.clear.some((each) => each.key === key));
 }
 
 function findLeakedValues({ files }: FileListing, leak: LeakedObject): Omit<Remains, 'unread'> {

@@ -8,7 +8,7 @@ import { mayBeEncrypted } from './files.ts';
 
 type Viewer = Pick<CatalogSource, 'fleet' | 'actor'>;
 
-export function unreadFiles({ listing }: BootstrapCatalog): readonly string[] {
+export function unreadFiles({ listing }: Pick<BootstrapCatalog, 'listing'>): readonly string[] {
   return (listing?.files ?? [])
     .filter((file) => 'problem' in file.summary && mayBeEncrypted(file))
     .map(({ path }) => path);

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { ConsumerProgress } from '../../changes/delivery/state.ts';
 import { CommitId, Namespace, ResourceName } from '../../core/names/names.ts';
+import { leakStates } from '../bootstrap/past-leaks.ts';
 
 export const ChangedSecret = z.strictObject({
   namespace: Namespace,
@@ -39,6 +40,11 @@ export const EncryptedChange = z.strictObject({
   manual: HandoverCause.optional(),
   /** The workloads that Reloader or Flux updates, as they were at the last check before the merge. */
   baselines: z.array(ConsumerProgress).max(maxBaselines).optional(),
+  requestedAt: z.iso.datetime().optional(),
+  /** Whether a leak of the file or of a recipient was open at any time since then. Absent means unknown. */
+  leak: z.enum(leakStates).optional(),
+  /** The number of the pull request that this one undoes. */
+  undoes: z.int().optional(),
   /** By the Git host's clock. */
   mergedAt: z.string().max(60).optional(),
 });

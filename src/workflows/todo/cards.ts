@@ -7,6 +7,7 @@ import type { Closed } from '../../core/evidence.ts';
 import { count, plural } from '../../core/text.ts';
 import type { Catalog } from '../../keys/catalog/catalog.ts';
 import { comparisonProblemOf } from '../../keys/catalog/path-facts.ts';
+import { openedFileLines } from '../bootstrap/leak-wording.ts';
 import { nextActions } from './actions.ts';
 import type { WorkItem } from './items.ts';
 import { distinctProblems } from './problems.ts';
@@ -20,7 +21,12 @@ export function workLines(all: readonly WorkItem[], now: number, maxLines = maxW
   // On a phone, wrapped items would otherwise read as one paragraph.
   const bullet = items.length > 1 ? ['• '] : [];
   return [
-    ...items.slice(0, maxLines).map((each) => [...bullet, ...[describeWork(each, now)].flat()]),
+    ...items
+      .slice(0, maxLines)
+      .flatMap((each) => [
+        [...bullet, ...[describeWork(each, now)].flat()],
+        ...(each.object ? openedFileLines(each.object) : []),
+      ]),
     ...(more > 0 ? [`And ${more} more.`] : []),
   ];
 }

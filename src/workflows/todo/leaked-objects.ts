@@ -4,8 +4,7 @@ import type { Call } from '../../core/async/call.ts';
 import { attempt } from '../../core/async/interruption.ts';
 import { botCommand } from '../../core/cards/bot-command.ts';
 import type { Text } from '../../core/cards/card.ts';
-import { ageKeyRunbook } from '../../core/formats/sops/summary.ts';
-import { listKeys, listUpTo } from '../../core/text.ts';
+import { listKeys } from '../../core/text.ts';
 import type { RecordStore } from '../../engine/records/records.ts';
 import {
   type LeakedObject,
@@ -13,6 +12,8 @@ import {
   LeakedObjects,
   type LeakedPathRecord,
 } from '../../keys/leaks/leaked-objects.ts';
+import { type FileSource, withProgress } from '../bootstrap/leak-progress.ts';
+import { describeLeakedAgeKey, describeLeakedFile } from '../bootstrap/leak-wording.ts';
 import type { LocatedFinding } from './item.ts';
 
 type LeakItem = LocatedFinding & { readonly kind: 'leaked' };
@@ -32,12 +33,14 @@ export async function readObjectWork(
   records: RecordStore,
   isWanted: (leak: LeakedObject | LeakedPathRecord) => boolean,
   call: Call,
+  files: FileSource = {},
 ): Promise<ObjectWork> {
   const { leaks, paths, problem } = await attempt(call, () => new LeakedObjects(records).list(call)).recover(
     (error) => ({ leaks: [], paths: [], problem: error.problem }),
   );
+  const wanted = leaks.filter((leak) => leak.kind !== 'static-role' && isWanted(leak));
   return {
-    items: leaks.filter((leak) => leak.kind !== 'static-role' && isWanted(leak)).map(itemOfObject),
+    items: (await withProgress(files, wanted, call)).map(itemOfObject),
     paths: paths.filter(isWanted),
     roles: leaks.filter((leak) => leak.kind === 'static-role' && isWanted(leak)),
     gaps: problem === undefined ? [] : [`Couldn’t check for leaked certificates and files: ${problem}.`],
@@ -99,27 +102,4 @@ export function describeLeakedObject(object: LeakedObject): Text {
     return `${leaked}${object.keys ? ` (${listKeys(object.keys)})` : ''}, then confirm that you have. The path’s metadata has no room to track each key.`;
   if (kind === 'age-key') return describeLeakedAgeKey(object);
   return object.file === undefined ? `${leaked}, then restart its workloads.` : describeLeakedFile(object);
-}
-
-function describeLeakedFile({ kind, target, file, keys = [], workloads = [] }: LeakedObject): Text {
-  const what = `${keys.length === 0 ? 'the values' : listKeys(keys)} in ${target}${kind === 'sops-file' ? ` (${file})` : ''}`;
-  return [
-    `Replace ${what} after a leak: revoke the old ones, then run `,
-    botCommand('secret rotate', { target, properties: keys }),
-    workloads.length === 0 ? '.' : `. Used by ${listUpTo(workloads, maxWorkloads)}.`,
-  ];
-}
-
-const [maxWorkloads, maxFiles] = [5, 25];
-
-function describeLeakedAgeKey({ target, file, role, opens = [] }: LeakedObject): Text {
-  const where = file === undefined || target.endsWith(file) ? '' : ` (${file})`;
-  const step = `Replace the age key ${target}${where} after a leak: follow ${ageKeyRunbook}.`;
-  if (role === undefined)
-    return `${step} Chatelaine couldn’t find its recipient, or the files that it opens.`;
-  return [
-    `${step} Then replace the values in every file that it opens: ${listUpTo(opens, maxFiles) || 'none was found'}. For files with other names, run `,
-    { code: `git grep -lF ${role}` },
-    '.',
-  ];
 }

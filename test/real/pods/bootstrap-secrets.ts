@@ -1,4 +1,4 @@
-/** The scenario in which a token from a SOPS file leaks, and is replaced through Gitea and Flux. */
+/** The scenario in which a token from a SOPS file leaks and is replaced, and a bad one is undone, through Gitea and Flux. */
 
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
@@ -17,10 +17,12 @@ import { workloadManifest } from './app-manifests.ts';
 import { isReady, listPods, valueIn } from './pod.ts';
 import { scenario } from './scenario.ts';
 
+const script = 'case "$TOKEN" in bad-*) crash;; esac; serve; idle';
+
 /** Installs Flux and changes the bot's configuration, so it must run alone. */
 export function bootstrapSecrets(): void {
   scenario(
-    'a token in a SOPS file is listed, reported and replaced, and its pod gets the new one',
+    'a token in a SOPS file is listed, reported and replaced, and a bad one is undone',
     async ({ bot, apps, chat }) => {
       const { cluster } = bot;
       const { adminApi } = cluster;
@@ -43,6 +45,7 @@ export function bootstrapSecrets(): void {
         metadata: { name: 'cloudflare' },
         stringData: { TOKEN: old },
       };
+      const deployment = workloadManifest(namespace, { name: 'cloudflare', probe: true, script });
       const files = {
         '.sops.yaml': `creation_rules:
   - path_regex: talos/.*\\.sops\\.ya?ml
@@ -52,11 +55,19 @@ export function bootstrapSecrets(): void {
     age: ${recipient}
 `,
         [file]: await encrypt(processes.folder, recipient, JSON.stringify(secret)),
-        [join(appsFolder, 'cloudflare/deployment.yaml')]: JSON.stringify(
-          workloadManifest(namespace, { name: 'cloudflare', probe: true }),
-        ),
+        // Flux would substitute the variables of the app's script too.
+        [join(appsFolder, 'cloudflare/deployment.yaml')]: JSON.stringify({
+          ...deployment,
+          metadata: {
+            ...deployment.metadata,
+            annotations: { 'kustomize.toolkit.fluxcd.io/substitute': 'disabled' },
+          },
+        }),
       };
-      const homelab = await seedHomelab(servers, { files, spec: { ...spec, targetNamespace: namespace } });
+      const homelab = await seedHomelab(servers, {
+        files,
+        spec: { ...spec, targetNamespace: namespace, postBuild: { substitute: { DOMAIN: 'example.org' } } },
+      });
       await bot.connectGitHost(gitea.bot.token, {
         host: 'gitea',
         address: gitea.address,
@@ -76,24 +87,41 @@ export function bootstrapSecrets(): void {
         /secret\.sops\.yaml.*Used by Deployment/,
       );
 
-      await chat.send(`/secret rotate ${name}`);
-      const url = new URL(
-        pageLinkIn((await chat.message('the link', ({ text }) => text.includes('/value/'))).text),
-      );
-      // The cluster has no Ingress.
-      url.hostname = (await listPods(cluster, botAccount.namespace))[0].status.podIP;
-      expect((await bringByPage(url.href, fresh)).given).toContain('added to the pull request');
-      await homelab.reviewer.review(1, 'approve');
-      await chat.message('the approval', ({ text }) => text.includes('ready to merge'));
-      await until(() => homelab.owner.merge(1, 'squash').then(() => true), { what: 'Gitea to merge' });
-      const result = await chat.message(
-        'the result',
-        ({ text, state }) => text.includes('merged by') && !['working', 'waiting'].includes(state),
-      );
+      const enter = async (value: string): Promise<string> => {
+        const asked = await chat.send(`/secret rotate ${name}`);
+        const url = new URL(
+          pageLinkIn((await asked.until('the link', ({ text }) => text.includes('/value/'))).text),
+        );
+        // The cluster has no Ingress.
+        url.hostname = (await listPods(cluster, botAccount.namespace))[0].status.podIP;
+        return (await bringByPage(url.href, value)).given;
+      };
+      const merge = async (number: number) => {
+        const isOwn = (text: string): boolean => text.includes(`[Open pull request #${number}]`);
+        await chat.message('the pull request', ({ text }) => isOwn(text));
+        await homelab.reviewer.review(number, 'approve');
+        await chat.message('the approval', ({ text }) => isOwn(text) && text.includes('ready to merge'));
+        await until(() => homelab.owner.merge(number, 'squash').then(() => true), { what: 'Gitea to merge' });
+        return chat.message(
+          'the result',
+          ({ text, state }) =>
+            isOwn(text) && text.includes('merged by') && !['working', 'waiting'].includes(state),
+        );
+      };
+      expect(await enter('r7$$Qz')).toContain('dollar sign');
+      expect(await enter(fresh)).toContain('added to the pull request');
+      const result = await merge(1);
       expect(result.state, result.text).toBe('success');
       expect(await running()).toEqual([fresh]);
-
       expect((await chat.ask(`/secret leaked ${name} --replaced --confirm`)).state).toBe('success');
+
+      await enter(`bad-${randomBytes(8).toString('hex')}`);
+      const failure = await merge(2);
+      expect(failure.state, failure.text).toBe('failure');
+      await chat.press(failure, 'Undo');
+      const undone = await merge(3);
+      expect(undone.state, undone.text).toBe('success');
+      expect(await running()).toEqual([fresh]);
       const places = [
         { at: 'Slack', text: JSON.stringify(bot.sentToSlack) + chat.transcript() },
         ...(await allOfGit(servers, homelab)),

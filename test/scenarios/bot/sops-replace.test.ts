@@ -124,21 +124,10 @@ describe('a file with one value', () => {
     expect(world.kubernetes.valuesOf('media/tunnel')).toEqual([await tokenInGit(world)]);
   });
 
-  test('is red if the app crashes with the new value', async () => {
+  test('loses its approval if its age key is reported meanwhile', async () => {
     const world = await startWorld();
     await addApp(world);
     await said(world, 'rotate media/tunnel --kind hex');
-    world.kubernetes.setBehavior('media/tunnel', { crashes: 'on new value' });
-    await merge(world);
-    expect(await result(world)).toMatchObject({
-      state: 'failure',
-      text: expect.stringContaining('revert pull request'),
-    });
-  });
-
-  test('loses its approval if its age key is reported meanwhile', async () => {
-    const world = await startWorld();
-    await said(world, 'rotate cert-manager-secret --kind hex');
     await said(world, 'leaked flux-system/sops-age --confirm');
     await message(world, /A new value isn’t safe in/);
     await world.gitHost.as('ada').merge(1);
@@ -159,12 +148,14 @@ describe('a new file that a reviewer changes', () => {
     ['is in plaintext', (text) => text.replace(/ENC\[.*?\]/, 'hunter2')],
     ['has lost its metadata', (text) => text.replace(/^sops:[^]*/m, '')],
     ['is gone', () => null],
-  ])('is held, and isn’t green if it %s', async (_what, change) => {
+  ])('is held, and isn’t green if it %s', async (what, change) => {
     const { world, branch, path, text } = await proposed();
     await push(world, { [path]: change(text) }, branch);
     await message(world, /The pushed version of .* is invalid|is missing from the branch/);
     await world.gitHost.as('ada').merge(1);
     expect((await message(world, /damaged or has a value in plaintext/)).state).toBe('warning');
+    const todo = await said(world, 'todo media');
+    expect(todo.includes('Git has password in media/restic'), todo).toBe(what === 'is in plaintext');
   });
 
   test('stays open to a leaked age key after `sops updatekeys`', async () => {
@@ -193,6 +184,14 @@ describe('a file that a person edits', () => {
     );
     expect((await result(world)).state).toBe('success');
     expect(world.kubernetes.valuesOf('media/tunnel')).toContain(await tokenInGit(world));
+  });
+
+  test('stops waiting once another commit has replaced its key', async () => {
+    const world = await startWorld();
+    await addApp(world, { values });
+    await said(world, 'set media/tunnel token');
+    await push(world, { [appFile]: await encrypted(world, appFile, secret('tunnel', values)) });
+    expect((await message(world, /Another commit has changed “token”/)).text).not.toContain('sops set');
   });
 
   test('replaces nothing if no ciphertext changes', async () => {

@@ -25,6 +25,11 @@ test('the JSON of `uses` has the file', async () => {
   expect(JSON.parse(out).result).toMatchObject({ bootstrapSecrets: [{ keys: ['identity', 'known_hosts'] }] });
 });
 
+test('a value that Flux would substitute is refused', async () => {
+  const { out, err } = await run('set cert-manager-secret api-token --from-file -', 'r7$$Qz\n');
+  expect(out + err).toContain('substitute: disabled');
+});
+
 test('a value from standard input only leaves the process as ciphertext', async () => {
   const { out, err } = await run('set cert-manager-secret api-token --from-file -', 'piped-7f12-token\n');
   expect(out + err).toContain('waiting for approval');

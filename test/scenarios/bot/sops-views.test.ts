@@ -8,8 +8,10 @@ import {
   encrypted,
   fileAt,
   folder,
+  merge,
   message,
   recipient,
+  result,
   said,
   secret,
   startWorld,
@@ -47,11 +49,20 @@ describe('the views', () => {
   test('include `uses`, and the commands for Vault say what to do instead', async () => {
     const world = await startWorld();
     await addApp(world);
+    const cloudflare = { apiTokenSecretRef: { name: 'cert-manager-secret', key: 'api-token' } };
+    world.kubernetes.put({
+      apiVersion: 'cert-manager.io/v1',
+      kind: 'ClusterIssuer',
+      metadata: { name: 'dns' },
+      spec: { acme: { solvers: [{ dns01: { cloudflare } }] } },
+    });
     for (const [line, expected] of [
       ['uses tunnel', '• Deployment media/tunnel'],
+      ['uses cert-manager-secret', 'ClusterIssuer'],
+      ['status cert-manager-secret', 'ClusterIssuer'],
       ['uses talos/talsecret', 'Can’t tell what uses talos/talsecret.sops.yaml'],
       [`history ${appFile}`, `git log --follow -- ${appFile}`],
-      ['undo media/tunnel', 'revert its commit'],
+      ['undo media/tunnel', 'has no record of one'],
       ['sync media/tunnel', '/secret rotate media/tunnel'],
     ])
       expect(await said(world, line)).toContain(expected);
@@ -154,14 +165,16 @@ describe('a leak', () => {
     const todo = await said(world, 'todo media');
     for (const part of [appFile, 'Deployment media/tunnel', '/secret rotate media/tunnel token'])
       expect(todo).toContain(part);
-    expect(await said(world, 'status media/tunnel')).toContain('Not replaced since the report');
+    expect(await said(world, 'status media/tunnel')).toContain('Replace “token” in media/tunnel');
     expect(await said(world, 'leaked media/tunnel --replaced --confirm')).toContain(
       'still has the leaked value',
     );
     await push(world, {
       [appFile]: await encrypted(world, appFile, secret('tunnel', { token: 'new', user: 'me' })),
     });
-    expect(await said(world, 'todo media')).toContain(appFile);
+    expect(await said(world, 'todo media')).toMatch(/is gone.*leaked media\/tunnel --replaced/);
+    await push(world, { [appFile]: null });
+    expect(await said(world, 'todo media')).toContain('was removed, which revokes nothing');
     expect((await ask(world, '/secret leaked media/tunnel --replaced --confirm')).state).toBe('success');
     expect(await said(world, 'todo media')).not.toContain(appFile);
   });
@@ -236,7 +249,13 @@ describe('a leak', () => {
         secret('key', { a: 'b', c: 'd' }, { namespace: 'flux-system' }),
       ),
     });
+    expect(await said(world, 'todo')).toContain(`${appFile}: not replaced since the report: token`);
     expect(await said(world, 'rotate media/tunnel --kind hex')).toContain('waiting for approval');
+    await merge(world);
+    await result(world);
+    const steps = await said(world, 'todo');
+    expect(steps).toContain(`${appFile}: replaced since`);
+    expect(steps).toMatch(/\n.{0,9}bootstrap\/sops-age.sops.yaml: the key still opens it/);
     expect(await said(world, 'set flux-system/key a')).toMatch(/sops rotate -i [^]*sops set /);
   });
 

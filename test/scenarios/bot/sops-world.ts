@@ -10,17 +10,30 @@ import { systemClock } from '../../../src/core/clock.ts';
 import { type BotWorld, startBotWorld } from '../../support/bot-world.ts';
 import { encryptDocument } from '../../support/sops-document.ts';
 import { waitFor as waitAtMost } from '../../support/until.ts';
-import { ask, cardsOf } from './ask.ts';
+import { type Answered, ask, cardsOf } from './ask.ts';
 
 export function waitFor(holds: () => unknown, what: string): Promise<void> {
   return waitAtMost(() => Boolean(holds()), what, 45_000);
+}
+
+/** Like `ask`, but doesn't take the reply under an earlier result for the answer. */
+export async function answerTo(world: BotWorld, line: string, as?: string): Promise<Answered> {
+  const earlier = new Set(cardsOf(world).map(({ ts }) => ts));
+  const first = await ask(world, `/secret ${line}`, { as });
+  if (first.entry.threadTs === undefined) return first;
+  const find = () =>
+    cardsOf(world).find(
+      ({ ts, threadTs, text }) => !earlier.has(ts) && !threadTs && stateOf(text) !== 'working',
+    );
+  await waitFor(find, `the answer to ${line}`);
+  return { entry: find(), state: stateOf(find().text), text: showEntry(find(), namesOf(world.slack)) };
 }
 
 /** Returns the text of the answer. A leak's report follows its answer, and mustn't be taken for the next one. */
 export async function said(world: BotWorld, line: string, as?: string): Promise<string> {
   const reports = () => cardsOf(world).filter(({ text }) => text.includes('Leak report')).length;
   const before = reports();
-  const { text } = await ask(world, `/secret ${line}`, { as });
+  const { text } = await answerTo(world, line, as);
   if (text.includes('The leak is recorded')) await waitFor(() => reports() > before, 'the report');
   return text;
 }

@@ -4,10 +4,10 @@ import { basename, join } from 'node:path/posix';
 import { ChatelaineError, isKnownError } from '../../../core/errors.ts';
 import { rulesFilesFor } from '../../../core/formats/sops/rules-file.ts';
 import { type KeyName, Namespace } from '../../../core/names/names.ts';
+import { tokensSecretName } from '../../../core/names/own-secret.ts';
 import type { Encrypter, EncryptionRule, SopsRules } from '../../../core/ports/encrypter.ts';
 import type { SecretValue } from '../../../core/secret-value.ts';
 import { encryptionProblem } from '../../../repository/check-encrypted.ts';
-import { tokensSecretName } from '../../../setup/release.ts';
 import type { Checkout, NewFile } from '../checkout.ts';
 
 /** Finds the nearest `.sops.yaml` in or above a directory, as `sops` does. */

@@ -24,11 +24,15 @@ export function applyCard(state: ApplyState, status: OperationStatus): Card {
   const isUnfit = progress.unfit !== undefined && status.fault === undefined && !wasWithdrawn(progress);
   const card = isUnfit ? unfitCard(state, status) : cardOfStatus(state, status);
   if (status.phase === 'working' || !lacksApproval(progress)) return card;
-  return { ...card, lines: [unapprovedWarning, ...(card.lines ?? [])] };
+  return { ...card, lines: [unapprovedWarning(progress), ...(card.lines ?? [])] };
 }
 
-export const unapprovedWarning =
-  'The pull request was merged without an approval from a second person. It stays on the to-do list until someone has reviewed the change and dismissed the item.';
+export function unapprovedWarning({ target }: ProposalProgress): Text {
+  return [
+    'The pull request was merged without an approval from a second person. It stays on the to-do list until someone has reviewed the change and dismissed the item: ',
+    botCommand('secret dismiss', { target, kind: 'unapproved-merge', reason: 'reviewed' }),
+  ];
+}
 
 function cardOfStatus(state: ApplyState, status: OperationStatus): Card {
   const { progress } = state;
@@ -51,7 +55,7 @@ type Exposure = NonNullable<ApplyState['exposure']>;
 export const exposureWarnings: Readonly<Record<Exposure, string>> = {
   'leaked-key': `A leaked age key may open this file, so treat the new value as leaked too. Follow ${ageKeyRunbook}.`,
   damaged:
-    'The merged file is missing, damaged or has a value in plaintext. Revert the merge, and treat any such value as leaked.',
+    'The merged file is missing, damaged or has a value in plaintext. Treat any such value as leaked, and repair the file in your own pull request.',
 };
 
 function exposedCard(progress: ProposalProgress, exposure: Exposure): Card {

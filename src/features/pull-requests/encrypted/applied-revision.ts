@@ -9,6 +9,7 @@ import type { OperationWatch, WatchContext } from '../../../engine/operation.ts'
 import { unverifiedStep } from '../../../workflows/proposals/proposal.ts';
 import { requireGitHost } from '../../../workflows/proposals/services.ts';
 import { readFileAt } from './compare.ts';
+import { recordFailure } from './failures.ts';
 import type { ReplaceState } from './state.ts';
 
 type Reader = Pick<WatchContext<ReplaceState>, 'state' | 'deployer' | 'gitHost'>;
@@ -82,7 +83,13 @@ export const replacementWatch: OperationWatch<ReplaceState> = {
       const superseded = await attempt(call, () =>
         findSuperseded(context, context.within(checkEveryMs), checked),
       ).recover(() => void context.onGap?.('unreadable'));
-      if (superseded || ofPods || leftMs <= checkEveryMs) return superseded ?? ofPods;
+      if (superseded) return superseded;
+      if (ofPods)
+        return {
+          ...ofPods,
+          ...(await recordFailure({ ...context, state: { ...context.state, ...ofPods } }, call)),
+        };
+      if (leftMs <= checkEveryMs) return undefined;
     }
   },
 };

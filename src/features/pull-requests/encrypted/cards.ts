@@ -9,11 +9,19 @@ import { visibilityFor, visibleState } from '../../../changes/delivery/visible-s
 import { hiddenHolderLines, unusedSecretLines } from '../../../changes/verdict/inventory-cards.ts';
 import { cardStateOf, isSettled, verdictOf } from '../../../changes/verdict/verdict.ts';
 import { botCommand } from '../../../core/cards/bot-command.ts';
-import { type Card, capitalise, formatMarkup, sentence, type Text } from '../../../core/cards/card.ts';
+import {
+  type Action,
+  type Card,
+  capitalise,
+  formatMarkup,
+  sentence,
+  type Text,
+} from '../../../core/cards/card.ts';
 import { adviceLine } from '../../../core/cards/error-card.ts';
 import { ageKeyRunbook } from '../../../core/formats/sops/summary.ts';
 import { count, listKeys, nameKeys } from '../../../core/text.ts';
 import type { OperationStatus } from '../../../engine/operation.ts';
+import { closingStep, keysToName } from '../../../workflows/bootstrap/leak-wording.ts';
 import type { StepProgress } from '../../../workflows/proposals/proposal.ts';
 import { lacksApproval } from '../../../workflows/proposals/unapproved-merges.ts';
 import {
@@ -67,13 +75,14 @@ export function replaceCard(stored: ReplaceState, status: OperationStatus): Card
       state: status.fault === undefined ? cardStateOf(verdict) : 'warning',
       title,
       lines: [
-        ...(lacksApproval(progress) ? [unapprovedWarning] : []),
+        ...(lacksApproval(progress) ? [unapprovedWarning(progress)] : []),
         ...lines,
+        ...openLeakLines(state),
         ...excusedRestartLines(state.consumers),
         ...unusedSecretLines(inventory, canSee),
         ...hiddenHolderLines(inventory, canSee),
       ],
-      actions: [{ label: 'Status', command: botCommand('secret status', { target: progress.target }) }],
+      actions: actionsOf(state),
     }),
   );
 }
@@ -91,13 +100,14 @@ function liveStep(state: ReplaceState, { phase }: OperationStatus): StepProgress
     : { state: 'unverifiable', text: 'the applied file may not have a new, safe value for every key' };
 }
 
-function doubtsOf({ unchanged, isUncompared, isExposed }: MergedFile): readonly string[] {
+function doubtsOf({ unchanged, isUncompared, isExposed, restoresLeak }: MergedFile): readonly string[] {
   return [
     ...(unchanged.length > 0 ? [`The merge has no new value for ${listKeys(unchanged)}.`] : []),
     ...(isUncompared
       ? ['Chatelaine doesn’t know the earlier file, so it can’t tell whether a value changed.']
       : []),
     ...(isExposed ? [exposureWarnings['leaked-key']] : []),
+    ...(restoresLeak ? ['The restored value may be one that was reported as leaked. Replace it.'] : []),
   ];
 }
 
@@ -131,8 +141,7 @@ function conclude(
       title: unfinishedTitle(progress),
       lines: [...stopped, 'Once the change is applied, restart its workloads.'],
     };
-  if (merged.ending !== undefined)
-    return { title: describeUndone(progress), lines: [endings[merged.ending]] };
+  if (merged.ending !== undefined) return describeEnding(state, merged.ending);
   if (isSuperseded(state)) return describeSuperseded(state, merged);
   if (readers.length === 0)
     return {
@@ -142,10 +151,18 @@ function conclude(
   if (isComplete && fault === undefined)
     return {
       title: updatedTitle(state),
-      lines: verified === 0 ? [] : [`The new value is live in ${count(verified, 'workload')}.`],
+      lines: verified === 0 ? [] : [liveLine(state, verified)],
     };
   const { title, lines = [] } = describeIncomplete(state, merged);
   return { title, lines: [...stopped, ...lines] };
+}
+
+function describeEnding({ progress }: ReplaceState, ending: keyof typeof endings): Omit<Content, 'state'> {
+  const title =
+    ending === 'damaged'
+      ? `${describeProposed(progress)}: merged, but the file isn’t safe`
+      : describeUndone(progress);
+  return { title, lines: [endings[ending]] };
 }
 
 function handoverTitle({ progress }: ReplaceState, { manual }: MergedFile): string {
@@ -165,6 +182,10 @@ function describeSuperseded({ progress }: ReplaceState, { users }: MergedFile): 
       ...restartByHandLines(users),
     ],
   };
+}
+
+function liveLine({ encrypted }: ReplaceState, verified: number): string {
+  return `The ${encrypted?.undoes === undefined ? 'new' : 'previous'} value is live in ${count(verified, 'workload')}.`;
 }
 
 function updatedTitle({ progress }: ReplaceState): string {
@@ -209,12 +230,40 @@ function otherClusterLines({ progress: { otherClusters = [] } }: ReplaceState): 
   return otherClusters.filter(({ state }) => state !== 'done').map(describeStep);
 }
 
+const waysBack = {
+  offered: 'To go back to the previous value, undo the change. That opens another pull request.',
+  leaked: 'The previous value has leaked, so it can’t come back. Try another new value.',
+  unknown:
+    'Chatelaine can’t tell whether the previous value has leaked, so it won’t bring it back. Try another new value.',
+  none: 'Chatelaine can’t undo this change. Try another new value.',
+};
+
+function actionsOf(state: ReplaceState): readonly Action[] {
+  const { target, properties } = state.progress;
+  const status = { label: 'Status', command: botCommand('secret status', { target }) };
+  if (!isBroken(state) || isSuperseded(state)) return [status];
+  return state.undo === 'offered'
+    ? [{ label: 'Undo', command: botCommand('secret undo', { target }), style: 'primary' }, status]
+    : [
+        {
+          label: 'Try again',
+          command: botCommand('secret rotate', { target, properties: keysToName(properties) }),
+        },
+        status,
+      ];
+}
+
+function openLeakLines(state: ReplaceState): readonly Text[] {
+  const { openLeak, ending } = state.merged ?? {};
+  if (openLeak === undefined || ending !== undefined || isSuperseded(state) || isBroken(state)) return [];
+  return state.encrypted?.undoes === undefined
+    ? [['Its leak is still open. ', ...closingStep(openLeak)]]
+    : [];
+}
+
 function remedies(state: ReplaceState): readonly Text[] {
-  const { consumers, progress } = state;
-  if (isBroken(state))
-    return [
-      `To go back to the previous value, revert pull request #${progress.proposal?.number}, and restart the workload once Flux has applied that.`,
-    ];
+  const { consumers } = state;
+  if (isBroken(state)) return [waysBack[state.undo ?? 'none']];
   const open = consumers.filter((each) => !isSettled(consumerHolder(each)));
   return [...blockingPodLines(open), ...restartByHandLines(open.filter((each) => !isHeldForRepair(each)))];
 }

@@ -41,7 +41,6 @@ export async function replaceBootstrapSecret(
 ): Promise<CommandReply> {
   const context = routed.inView(secret.view);
   const located = await locateFile(context, secret);
-  assertNoOtherFlags(secret, request);
   const edit = await checkEdit(context, located, {
     keys: chooseKeys(located, request),
     reason: request.reason,
@@ -53,16 +52,6 @@ export async function replaceBootstrapSecret(
   return context.valueRequests === undefined
     ? guide(context, edit, 'no-page', request)
     : askForValues(context, edit, rule);
-}
-
-function assertNoOtherFlags({ name }: BootstrapSecret, { notApplicable }: FileReplacement): void {
-  if (notApplicable.length === 0) return;
-  throw errorBeforeChange({
-    code: 'bad-argument',
-    activity: `changing ${name}`,
-    problem: `${name} is in a SOPS file, so you can’t specify ${notApplicable.map((each) => `\`${each}\``).join(' or ')}`,
-    next: 'Run the command again without that.',
-  });
 }
 
 /** No error quotes a typed word, because it may be a value. Returns no key for a file that isn't a Secret. */
@@ -79,7 +68,7 @@ function chooseKeys(
     code: typed.length === 0 ? 'bad-argument' : 'no-such-property',
     activity: `changing ${name}`,
     problem: typed.length === 0 ? `${name} has several keys` : `${name} has no encrypted key of that name`,
-    next: `Its keys are ${listUpTo(all, 20)}. Name those to replace, as in ${commandExample(command, { target: name, properties: usable.slice(0, 1) })}.`,
+    next: `Its keys are ${listUpTo(all, 20)}. Name those to replace, as in ${commandExample(command, { target: name, properties: usable.slice(0, 5) })}.`,
     argument: 'properties',
   });
 }

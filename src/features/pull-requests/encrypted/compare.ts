@@ -21,9 +21,9 @@ import { type FileRoute, findRoute } from './route.ts';
 import type { MergedFile, ReplaceState } from './state.ts';
 
 /** Undefined if the commit has no such file. */
-type FileAt = SopsFile | DamagedFile | undefined;
+export type FileAt = SopsFile | DamagedFile | undefined;
 
-function isWhole(file: FileAt): file is SopsFile {
+export function isWhole(file: FileAt): file is SopsFile {
   return file !== undefined && !('problem' in file);
 }
 
@@ -55,6 +55,10 @@ export async function readRecipientsAt(
 /** Says why an edited file may show a value that belongs in ciphertext. Undefined if it shows none. */
 export function findExposure(before: FileAt, after: SopsFile | DamagedFile): string | undefined {
   if ('problem' in after) return after.problem;
+  return newlyPlainKeys(before, after).length > 0 ? 'a value in the file is not encrypted' : undefined;
+}
+
+export function newlyPlainKeys(before: FileAt, after: SopsFile): readonly string[] {
   const { clear = [], values = [] } = isWhole(before) ? before : {};
   const has = (some: readonly ValuePlace[], { key, section }: ValuePlace): boolean =>
     some.some((each) => each.key === key && each.section === section);
@@ -63,13 +67,13 @@ export function findExposure(before: FileAt, after: SopsFile | DamagedFile): str
     each.section !== undefined ||
     has(values, each) ||
     (values.length > 0 && clear.length === 0 && !each.key.includes('_unencrypted'));
-  return after.clear.some((each) => isSecret(each) && !has(clear, each))
-    ? 'a value in the file is not encrypted'
-    : undefined;
+  return [
+    ...new Set(after.clear.filter((each) => isSecret(each) && !has(clear, each)).map(({ key }) => key)),
+  ];
 }
 
 /** The keys whose ciphertext was changed, added or removed. */
-function changedKeys(before: SopsFile, after: SopsFile): readonly string[] {
+export function changedKeys(before: SopsFile, after: SopsFile): readonly string[] {
   const onlyIn = (one: SopsFile, other: SopsFile): SopsFile['values'] =>
     one.values.filter(({ digest }) => other.values.every((each) => each.digest !== digest));
   return keysOf({ values: [...onlyIn(after, before), ...onlyIn(before, after)] });
@@ -86,7 +90,10 @@ function endedBy(ending: MergedFile['ending']): Merge {
   return { merged: { ending, unchanged: [], secrets: [], users: [], shape: 'other' } };
 }
 
-export async function readMergedFile(context: StepContext<ReplaceState>, call: Call): Promise<Merge> {
+export async function readMergedFile(
+  context: StepContext<ReplaceState>,
+  call: Call,
+): Promise<Merge & { readonly before: FileAt; readonly file: FileAt }> {
   const { object, commit, encrypted } = context.state;
   const host = requireGitHost(context);
   const [before, proposed, file] = await Promise.all(
@@ -94,9 +101,12 @@ export async function readMergedFile(context: StepContext<ReplaceState>, call: C
       async (at) => at && readFileAt(host, object.path, at, call),
     ),
   );
-  if (!isWhole(file) || (before && findExposure(before, file))) return endedBy('damaged');
+  if (!isWhole(file) || (before && findExposure(before, file)))
+    return { ...endedBy('damaged'), before, file };
   const changed = keysChangedBy(proposed, before, file);
-  return changed?.length === 0 ? endedBy('unchanged') : describeMerge(context, file, changed, call);
+  const merge =
+    changed?.length === 0 ? endedBy('unchanged') : await describeMerge(context, file, changed, call);
+  return { ...merge, before, file };
 }
 
 /** Threat: the merged file has another commit's new ciphertext, which would count as this pull request's. */

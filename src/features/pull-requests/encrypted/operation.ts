@@ -19,6 +19,8 @@ import { findSuperseded, isSuperseded, replacementWatch } from './applied-revisi
 import { consumersOf, readBaselines, withEarlierBaselines } from './baselines.ts';
 import { replaceCard } from './cards.ts';
 import { readMergedFile } from './compare.ts';
+import { forgetFailure, recordFailure } from './failures.ts';
+import { recordPlainValues, updateOpenLeaks } from './merged-leaks.ts';
 import { type ReplaceState, replaceType } from './state.ts';
 
 type ReplaceContext = StepContext<ReplaceState>;
@@ -28,7 +30,7 @@ export function replaceOperation(gitops: ProposalServices | undefined): Deliveri
     ...replaceType,
     card: replaceCard,
     check: checkProposer,
-    // Only Git has the earlier value, so the way back is a revert.
+    // Only Git has the earlier value, so the way back is another pull request.
     deliveries: () => [],
     // The plan is that of the pull request.
     planSteps: () => [],
@@ -49,14 +51,17 @@ async function compare(context: ReplaceContext): Promise<void> {
   const { object, encrypted, applyMs } = context.state;
   if (context.state.merged !== undefined) return;
   const call = context.within(applyMs);
-  const { merged, unit } = await retryWhileUnavailable(
-    context.clock,
-    call,
-    () => readMergedFile(context, call),
-    {
-      also: ['cache-not-ready'],
-    },
-  );
+  const read = async () => {
+    const merge = await readMergedFile(context, call);
+    await recordPlainValues(context, merge, call);
+    await forgetFailure(context.records, object.path, call);
+    const openLeak = await updateOpenLeaks(context, merge.merged, merge, call);
+    const restoresLeak = openLeak !== undefined && encrypted?.undoes !== undefined;
+    return { unit: merge.unit, merged: { ...merge.merged, openLeak, ...(restoresLeak && { restoresLeak }) } };
+  };
+  const { merged, unit } = await retryWhileUnavailable(context.clock, call, read, {
+    also: ['cache-not-ready'],
+  });
   const found = { merged, object: { ...object, builtBy: unit?.id ?? object.builtBy } };
   if (!isDelivered(merged)) return context.save(found);
   const { consumers } = await planRestarts(context, merged, encrypted?.baselines ?? [], 0);
@@ -93,8 +98,9 @@ async function restart(context: ReplaceContext): Promise<void> {
   }
   await restartConsumers(context);
   const call = context.within(context.state.applyMs, 'revision');
-  const superseded = await retryWhileUnavailable(context.clock, call, () => findSuperseded(context, call));
-  if (superseded !== undefined) await context.save(superseded);
+  const conclude = async () => (await findSuperseded(context, call)) ?? recordFailure(context, call);
+  const ending = await retryWhileUnavailable(context.clock, call, conclude);
+  if (Object.keys(ending).length > 0) await context.save(ending);
 }
 
 /** The Secrets changed neither before the merge nor before `changedAfter`. */

@@ -13,6 +13,7 @@ import { createValues, describeValueSources, type ValueSource } from '../../../k
 import type { PlannedObject, RepositorySnapshot } from '../../../repository/manifests.ts';
 import type { Note } from '../../../repository/notes.ts';
 import { assertNotAgeKey, assertNotLeaked, readLeakedAgeKeys } from '../../../workflows/bootstrap/age-key.ts';
+import { findLeakSince } from '../../../workflows/bootstrap/past-leaks.ts';
 import { adaptToFlux } from '../../../workflows/new-values/substituted-values.ts';
 import type { EncryptedChange } from '../../../workflows/proposals/encrypted.ts';
 import type { ManualEdit, ProposeState } from '../../../workflows/proposals/proposal.ts';
@@ -136,7 +137,7 @@ export async function planReplacement(
     { values: newValues.values, substituted: route.isSubstituted },
     request.rule,
   );
-  const state = { ...(await stateOf(context, edit, [{ path: object.path, text }], sources)), sources };
+  const state = { ...(await stateForEdit(context, edit, [{ path: object.path, text }], sources)), sources };
   assertNothingLeaks(state, newValues, labels);
   return state;
 }
@@ -148,7 +149,7 @@ export async function planGuidedEdit(
   cause: ManualEdit['cause'],
 ): Promise<ProposeState> {
   const host = requireGitHost(context);
-  const state = await stateOf(context, edit, []);
+  const state = await stateForEdit(context, edit, []);
   const { url } = await host.info(context.call);
   const { base } = host;
   return {
@@ -176,7 +177,7 @@ function settableValues({ file, keys }: CheckedEdit): ManualEdit['values'] {
   return values.length > 0 && values.length === keys.length ? values : undefined;
 }
 
-async function stateOf(
+export async function stateForEdit(
   context: EditContext,
   edit: CheckedEdit,
   files: readonly { readonly path: string; readonly text: string }[],
@@ -189,7 +190,11 @@ async function stateOf(
     target: name,
     properties: [...keys],
   });
+  const requestedAt = new Date(context.clock.now()).toISOString();
+  const subject = { target: name, path: object.path, recipients: file.recipients };
   const change: EncryptedChange = {
+    requestedAt,
+    leak: await findLeakSince(context.records, subject, requestedAt, context.call),
     base: commit,
     recipients: file.recipients,
     secrets: route.secrets,

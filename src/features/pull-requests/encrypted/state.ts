@@ -22,6 +22,10 @@ const MergedFile = z.strictObject({
   isUncompared: z.boolean().optional(),
   /** Set if a leaked age key may open it. */
   isExposed: z.boolean().optional(),
+  /** The name under which the file had an open leak at the merge. */
+  openLeak: z.string().optional(),
+  /** Set if an undo was merged although a leak was reported meanwhile. */
+  restoresLeak: z.boolean().optional(),
   secrets: z.array(ChangedSecret).readonly(),
   /** Whether `kubectl` can apply it, as it is or with a namespace. */
   shape: z.enum(['secret', 'without-namespace', 'other']),
@@ -42,6 +46,8 @@ export const ReplaceState = z.strictObject({
   target: z.string(),
   encrypted: EncryptedChange.optional(),
   merged: MergedFile.optional(),
+  /** Set once a workload has failed: whether the earlier file can be restored, or else why not. */
+  undo: z.enum(['offered', 'leaked', 'unknown']).optional(),
 });
 
 export type ReplaceState = z.infer<typeof ReplaceState>;

@@ -50,9 +50,21 @@ export async function assertRulesNotLeaked(
   { repository }: RepositorySnapshot,
   path: string,
 ): Promise<void> {
+  assertNotLeaked(
+    await readLeakedAgeKeys(records, call),
+    path,
+    await recipientsByRule(encrypter, repository, path),
+  );
+}
+
+/** The recipients that `sops` may give a new file at this path. */
+export async function recipientsByRule(
+  encrypter: Encrypter,
+  repository: RepositoryReader,
+  path: string,
+): Promise<readonly string[]> {
   const rules = await readSopsRules(repository, path);
-  const recipients = rules === undefined ? [] : possibleRecipients(encrypter, rules, path);
-  assertNotLeaked(await readLeakedAgeKeys(records, call), path, recipients);
+  return rules === undefined ? [] : possibleRecipients(encrypter, rules, path);
 }
 
 /** `sops` can use rules that the bot can't, so without a usable rule, every recipient counts. */

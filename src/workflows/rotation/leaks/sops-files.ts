@@ -12,6 +12,7 @@ import type { LeakedObjectName } from '../../../keys/leaks/leaked-objects.ts';
 import { isAgeKeyName } from '../../bootstrap/age-key.ts';
 import type { BootstrapCatalog } from '../../bootstrap/catalog.ts';
 import { fullNamesOf, secretsNamed } from '../../bootstrap/find.ts';
+import { keysToName } from '../../bootstrap/leak-wording.ts';
 import { candidateRecipients, leakOfAgeKey, leakOfFile } from '../../bootstrap/leaks.ts';
 import { type BootstrapSecret, isFromGit, mayAccess, workloadsOfFile } from '../../bootstrap/secret.ts';
 import { isInScopeCluster, patternOf, userOfScope } from '../batch/selection.ts';
@@ -49,12 +50,12 @@ export function selectLeakedFiles(
   const mayName =
     ageKeys.length > 0 || context.permissions.allows(context.actor, 'read', { namespace: everyNamespace });
   const recipients = mayName ? scopes.filter(isAgeRecipient) : [];
-  const leaks = [
-    ...leaksOfAgeKeys(catalog, ageKeys, recipients.map(recipientId)),
-    ...files.map((each) => leakOfFile(context.fleet, each, keys)),
+  const steps = [
+    ...leaksOfAgeKeys(catalog, ageKeys, recipients.map(recipientId)).map((leak) => stepOf(leak, [])),
+    ...files.map((each) => stepOf(leakOfFile(context.fleet, each, keys), keys ?? keysIn(each))),
   ];
   return {
-    steps: leaks.map((leak) => stepOf(leak, keys)),
+    steps,
     matched: new Map<FreezeScope, readonly string[]>([
       ...selections
         .filter(([, some]) => some.some(isVisible))
@@ -112,7 +113,7 @@ function leaksOfAgeKeys(
   return uniqueBy(all, ({ role, target }) => role ?? target);
 }
 
-function stepOf(object: LeakedObjectName, keys: readonly KeyName[] | undefined): PlannedManualStep {
+function stepOf(object: LeakedObjectName, keys: readonly string[]): PlannedManualStep {
   const { kind, target, file, role, workloads = [] } = object;
   if (kind === 'age-key') {
     const what = `The age key ${target}${role === undefined || role === target ? '' : ` (${role})`}`;
@@ -123,7 +124,7 @@ function stepOf(object: LeakedObjectName, keys: readonly KeyName[] | undefined):
       object,
     };
   }
-  const rotate = commandExample('secret rotate', { target, properties: [...(keys ?? [])] });
+  const rotate = commandExample('secret rotate', { target, properties: keysToName(keys) });
   const users = workloads.length === 0 ? '' : ` It is used by ${listInProse(workloads.slice(0, 5))}.`;
   return {
     cause: 'sops-file',

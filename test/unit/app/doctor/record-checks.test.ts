@@ -26,9 +26,11 @@ test('an older release may ignore only these kinds of record', () => {
     'optional-incident-references',
     'optional-new-mounts',
     'optional-open-result',
+    'optional-failed-replacement',
     'optional-last-readers',
     'optional-orphaned-secret',
     'optional-unapproved-merge',
+    'optional-closed-file-leaks',
     'optional-write',
   ]);
 });

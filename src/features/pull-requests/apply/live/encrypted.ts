@@ -12,6 +12,7 @@ import {
 } from '../../../../workflows/proposals/proposal.ts';
 import { requireGitHost } from '../../../../workflows/proposals/services.ts';
 import { findExposure, readFileAt, readRecipientsAt } from '../../encrypted/compare.ts';
+import { recordPlainValues } from '../../encrypted/merged-leaks.ts';
 import { type CheckResult, type LiveCheck, removalCheck } from './check.ts';
 
 export const appliedSecret: LiveCheck = {
@@ -52,6 +53,7 @@ async function readExposure(context: ApplyContext, call: Call): Promise<ApplySta
   const file = await readFileAt(host, object.path, commit, call);
   // An edited file may have had plaintext values before.
   const before = progress.change === 'edit' ? file : undefined;
+  await recordPlainValues(context, { before, file }, call);
   if (file === undefined || findExposure(before, file) !== undefined) return 'damaged';
   const leaked = await readLeakedAgeKeys(context.records, call);
   const recipients = await readRecipientsAt(host, object.path, [commit, pushed], call);

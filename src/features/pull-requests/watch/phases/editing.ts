@@ -4,12 +4,14 @@ import { isKnownError } from '../../../../core/errors.ts';
 import { ageKeyRunbook } from '../../../../core/formats/sops/summary.ts';
 import type { CommitId } from '../../../../core/names/names.ts';
 import { approvalContext, type Proposal } from '../../../../core/ports/git-host.ts';
+import { listKeys } from '../../../../core/text.ts';
 import { storedText } from '../../../../repository/notes.ts';
 import { findLeakedRecipient, readLeakedAgeKeys } from '../../../../workflows/bootstrap/age-key.ts';
+import { findLeakSince } from '../../../../workflows/bootstrap/past-leaks.ts';
 import { encryptsValues, type StoredProposal } from '../../../../workflows/proposals/proposal.ts';
 import { showApproval } from '../../approval.ts';
 import { editCard, notPushedCard } from '../../edit-cards.ts';
-import { findExposure, readFileAt, readRecipientsAt } from '../../encrypted/compare.ts';
+import { changedKeys, findExposure, isWhole, readFileAt, readRecipientsAt } from '../../encrypted/compare.ts';
 import { waitingCard } from '../waiting-cards.ts';
 import { notifyOnce, type PhaseContext } from './context.ts';
 
@@ -29,12 +31,13 @@ export async function awaitPullRequest(context: PhaseContext): Promise<StoredPro
     return gitops.proposals.change(stored, { ...record, progress: { ...progress, proposal } }, call);
   }
   const leak = await findLeakProblem(context, record.encrypted?.recipients ?? []);
-  if (leak?.isExposed === true) {
-    await messages.showFinal(record, notPushedCard(progress, leak.text), call);
+  const head = await gitHost.head(branch, call);
+  const ending = await findEnding(context, leak, head);
+  if (ending !== undefined) {
+    await messages.showFinal(record, notPushedCard(progress, ending), call);
     await gitops.proposals.forget(stored, call);
     return undefined;
   }
-  const head = await gitHost.head(branch, call);
   const problem = head && (await findPushedFileProblem(context, head));
   const card = leak
     ? waitingCard(progress, { problem: leak.text, heldStep: 'don’t edit the file yet' })
@@ -42,6 +45,34 @@ export async function awaitPullRequest(context: PhaseContext): Promise<StoredPro
   await messages.show(record, card, call);
   if (problem !== undefined) await saveNote(context, problem);
   return undefined;
+}
+
+async function findEnding(
+  context: PhaseContext,
+  leak: FileProblem | undefined,
+  pushed: CommitId | undefined,
+): Promise<string | undefined> {
+  if (leak?.isExposed) return leak.text;
+  // After a leaked age key, the runbook changes every ciphertext and no value.
+  return pushed !== undefined || context.stored.record.edit?.renewsDataKey
+    ? undefined
+    : findOvertaken(context);
+}
+
+/** Says so if the base branch has meanwhile got new ciphertexts for all the requested keys. */
+async function findOvertaken({ stored, gitHost, call }: PhaseContext): Promise<string | undefined> {
+  const { object, progress, encrypted } = stored.record;
+  const keys = progress.properties;
+  if (encrypted === undefined || keys.length === 0) return undefined;
+  const head = await gitHost.head(gitHost.base, call);
+  if (head === undefined || head === encrypted.base) return undefined;
+  const [before, now] = await Promise.all(
+    [encrypted.base, head].map((at) => readFileAt(gitHost, object.path, at, call)),
+  );
+  const changed = isWhole(before) && isWhole(now) ? changedKeys(before, now) : [];
+  return keys.every((key) => changed.includes(key))
+    ? `Another commit has changed ${listKeys(keys)} in ${object.path}. Run the command again if you still need this change.`
+    : undefined;
 }
 
 /**
@@ -55,7 +86,8 @@ export async function blockIfExposed(context: PhaseContext, { head }: Proposal):
   const pushed = head === record.commit ? undefined : await findPushedFileProblem(context, head);
   const problem =
     pushed === undefined
-      ? await findLeakProblem(context, await recipientsOf(context, head))
+      ? ((await findLeakProblem(context, await recipientsOf(context, head))) ??
+        (await findUndoProblem(context)))
       : { text: pushed, isExposed: true };
   if (problem === undefined) return false;
   const description = 'the encrypted file failed validation';
@@ -84,6 +116,20 @@ interface FileProblem {
   readonly text: string;
   /** False if that is unknown. */
   readonly isExposed: boolean;
+}
+
+async function findUndoProblem({
+  stored: { record },
+  records,
+  call,
+}: PhaseContext): Promise<FileProblem | undefined> {
+  const { encrypted, progress, object, openedAt } = record;
+  if (encrypted?.undoes === undefined) return undefined;
+  const subject = { target: progress.target, path: object.path, recipients: encrypted.recipients };
+  if ((await findLeakSince(records, subject, encrypted.requestedAt ?? openedAt, call)) === 'none')
+    return undefined;
+  const text = `This undo may bring back a leaked value, because a leak of ${object.path} was reported. Close the pull request, and replace the value.`;
+  return { text, isExposed: true };
 }
 
 /** An age key may have been reported since the request. */

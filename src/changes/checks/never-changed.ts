@@ -42,7 +42,7 @@ async function findOffer(
   const metadata = await vault.metadata(path, call);
   const limit = await vault.versionLimit(metadata, call);
   const dropped = await findDroppedVersion(context, { path, metadata, limit, count });
-  if (dropped?.protectsData !== true) return undefined;
+  if (dropped?.protectsData !== true || dropped.removed !== undefined) return undefined;
   const [{ key }, version] = [dropped, metadata.currentVersion];
   // Either shows that the statement would be false.
   const isMissing = !dottedNames(await vault.versionKeys(path, version, call)).includes(key);

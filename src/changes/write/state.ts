@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { KeyName, VaultPath } from '../../core/names/names.ts';
 import type { Effect } from '../../core/permit.ts';
 import type { ResultFacts } from '../../core/result/schema.ts';
-import { nameKeys } from '../../core/text.ts';
+import { listInProse, nameKeys, plural } from '../../core/text.ts';
 import type { ChangeRoute, GatedChange, PlannedWrite } from '../../engine/gate.ts';
 import type { Touched } from '../../engine/permissions/freeze-scope.ts';
 import type { ValueWrite } from '../../keys/metadata/values/writes.ts';
@@ -19,6 +19,8 @@ const DroppedVersion = z.strictObject({
   key: KeyName,
   version: z.int(),
   protectsData: z.literal(true).optional(),
+  /** The keys that someone has removed, and of which Vault has no later copy. It only changes the wording. */
+  removed: z.array(KeyName).optional(),
 });
 export type DroppedVersion = z.infer<typeof DroppedVersion>;
 
@@ -28,11 +30,19 @@ export function reasonOfDrop({
   return protectsData ? 'drops-encryption-key' : 'drops-working-version';
 }
 
-export function describeDroppedVersion({ key, version, protectsData }: DroppedVersion): string {
+export function describeDroppedVersion({ key, version, protectsData, removed = [] }: DroppedVersion): string {
   const loss = protectsData
     ? `it may have the last copy of an old value of ${key}, which old data and backups need`
     : `it is the last one in which ${key} is known to work`;
-  return `Vault’s limit on versions drops v${version} with this write, and ${loss}`;
+  const losses = [
+    ...(removed.includes(key) ? [] : [loss]),
+    ...(removed.length === 0 ? [] : [describeLastRemoved(removed)]),
+  ];
+  return `Vault’s limit on versions drops v${version} with this write, and ${losses.join(', and ')}`;
+}
+
+function describeLastRemoved(keys: readonly KeyName[]): string {
+  return `it has Vault’s last copy of ${listInProse(keys)}, which someone removed. Copy ${plural(keys.length, 'it', 'them')} back first`;
 }
 
 /** The state of an operation that writes a version and delivers it, for its steps and its card. */

@@ -7,7 +7,10 @@ import type { Interaction, SlackContext } from './context.ts';
 
 /** Returns the reply's card. If that is a question or a preview, it can be cancelled. */
 export function cardOfReply(request: Invocation, { card, pending, done }: CommandReply): Card | undefined {
-  return pending === undefined || !card?.actions?.length ? card : asQuestion(request, card, done);
+  if (pending === undefined || !card?.actions?.length) return card;
+  // An error's Try again isn't a question, and the command may already have recorded something.
+  const isError = card.state === 'failure' && !card.actions.some(({ confirms }) => confirms);
+  return isError ? card : asQuestion(request, card, done);
 }
 
 export function asQuestion({ command, rawArgs }: Invocation, card: Card, done?: string): Card {

@@ -17,7 +17,7 @@ const titles: Readonly<Record<Question, (subject: string | undefined) => string>
   'removes-key': () => anyway('This removes a key that an app reads'),
   'reverts-encryption-key': () => anyway('This may change an encryption key'),
   'no-way-back': (path = 'this path') => anyway(`Changing ${path} can’t be undone`),
-  'drops-working-version': () => anyway('This makes Vault drop the last version that worked'),
+  'drops-working-version': () => anyway('This makes Vault drop a version that is still needed'),
   'drops-encryption-key': () => anyway('This makes Vault drop an old encryption key'),
   'deletes-needed-version': () => anyway('This deletes a version that may still be needed'),
   'read-by-vault': () => anyway('This may leave Vault sealed'),

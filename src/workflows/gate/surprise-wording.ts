@@ -14,7 +14,7 @@ const fixedTexts = {
   'read-by-vault':
     'Does the Vault server need this value to start or unseal? Its own pods read the Secret. Once they restart, they may have to be unsealed.',
   'drops-working-version':
-    'This write makes Vault drop the last version that is known to work. To keep it, raise `max_versions` for the path first.',
+    'This write makes Vault drop the last version in which a key is known to work. To keep it, raise `max_versions` for the path first.',
   'drops-encryption-key':
     'This write makes Vault drop what may be the last copy of an old encryption key. If backups need it, raise `max_versions` for the path first.',
   'restarts-anyway':

@@ -89,7 +89,7 @@ const rows = {
     isWarning: true,
     find: findRemovals,
     describe: (what, { hasLeaked, protectsData = false }) =>
-      `Someone removed ${protectsData ? 'the encryption key ' : ''}${what}. Copy it back, because the app loses it when it restarts.${hasLeaked ? ' It has leaked, so you still have to replace it.' : ''} If you meant to remove it, ${describeAcceptance(protectsData)}.`,
+      `Someone removed ${protectsData ? 'the encryption key ' : ''}${what}. Copy it back, because a restarted app doesn’t have it.${hasLeaked ? ' It has leaked, so you still have to replace it.' : ''} If you meant to remove it, ${describeAcceptance(protectsData)}.`,
   },
   'key-missing': {
     label: 'key missing',

@@ -172,9 +172,10 @@ function keyWarnings(
   const explained = [...managedKeysAt(context, path), ...externalKeysOf(state)];
   const others = changedAmong(replaced, options).filter((key) => !explained.includes(key));
   const dataKeys = findDataKeys(context, { path, metadata }, changed);
-  // Nobody enters a value for an undo, so a script would never see a warning. A key that comes back is a repair.
+  // Nobody enters a value for an undo, so a script would never see a warning. But a mere doubt doesn't hold back a repair.
+  const isRepair = reverts === undefined && replaced.some((key) => !hasKey(tree, key));
   const reverted =
-    restores === undefined
+    restores === undefined || isRepair
       ? []
       : [...dataKeys.marked, ...dataKeys.suspected].filter((key) => hasKey(tree, key));
   if (reverted.length > 0) context.addNote?.('reverts-encryption-key', ...reverted);

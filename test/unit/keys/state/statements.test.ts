@@ -191,6 +191,13 @@ describe('an encryption key on a path that was patched by hand', () => {
     return world;
   }
 
+  test('gets no such button if that would answer another question too', async () => {
+    const world = await openPatched();
+    Object.assign(world.cluster.workloads.at(-1).workload, { isVaultServer: true });
+    const card = await inSlack(world.harness, await world.line());
+    expect(card.actions.map((each) => each.label)).toEqual(['Run anyway']);
+  });
+
   async function openSettled(): Promise<World> {
     const world = await openPatched();
     await inSlack(world.harness, offerIn(await inSlack(world.harness, await world.line())));

@@ -98,7 +98,8 @@ describe.skipIf(whyNoAlertmanager()).concurrent('with a real Alertmanager', () =
   });
 
   test('with two replicas, a seal rings once, and ends once', async ({ onTestFinished }) => {
-    const peers = [await freePort(), await freePort()];
+    // Gossip also uses UDP, which `freePort` keeps as its lock. The next port is reserved too.
+    const peers = [(await freePort()) + 1, (await freePort()) + 1];
     const replicas = await Promise.all(
       peers.map((port) => startAlertmanager(processes, { cluster: { port, peers } })),
     );
@@ -119,9 +120,11 @@ describe.skipIf(whyNoAlertmanager()).concurrent('with a real Alertmanager', () =
       );
     await hasAll('/api/v2/status', (body) => JSON.parse(body).cluster.status === 'ready', 'the cluster');
     await lab.startBot();
+    await hasAll('/api/v2/alerts', (body) => body.includes('mealie'), 'the app without a value');
     lab.sealAll();
     await until(async () => heard().length > 0, { what: 'the seal' });
     lab.unsealAll();
+    await until(async () => heard().length > 1, { what: 'the resolution', deadlineMs: 90_000 });
     // A replica drops a group once it has handled its resolution. Only the app without a value remains.
     await hasAll(
       '/metrics',

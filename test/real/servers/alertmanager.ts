@@ -60,14 +60,17 @@ export const sampleRoutes = parse(
 );
 
 /** The root has the values that are common with kube-prometheus-stack. Webhooks take the place of Pushover. */
-function configurationFor(url: string) {
+function configurationFor(url: string, hasPeers: boolean) {
   const common = { group_by: ['namespace'], group_wait: '30s', group_interval: '5m', repeat_interval: '12h' };
   const receivers = sampleRoutes.receivers.map(({ name, pushover_configs: all = [] }) => ({
     name,
     webhook_configs: all.map(({ send_resolved }) => ({ url, send_resolved })),
   }));
+  const [first, ...others] = sampleRoutes.route.routes;
+  // Only replicas need the sample's interval, which would add half a minute to each resolution.
+  const routes = [hasPeers ? first : { ...first, group_interval: '5s' }, ...others];
   return {
-    route: { ...common, receiver: 'other', ...sampleRoutes.route },
+    route: { ...common, receiver: 'other', routes },
     receivers: [...receivers, { name: 'other' }],
   };
 }
@@ -95,7 +98,7 @@ export async function startAlertmanager(
   const [name, url] = [`alertmanager-${port}`, `${web ? 'https' : 'http'}://${host}:${port}`];
   const file = (suffix: string): string => join(processes.folder, `${name}-${suffix}`);
   const hook = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
-  await writeFile(file('config.yaml'), JSON.stringify(configurationFor(hook)));
+  await writeFile(file('config.yaml'), JSON.stringify(configurationFor(hook, cluster !== undefined)));
   await writeFile(file('web.yaml'), JSON.stringify(web ?? {}));
   const args = [
     `--config.file=${file('config.yaml')}`,

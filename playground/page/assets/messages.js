@@ -216,7 +216,9 @@ function eye() {
 
 /** Labels the app's messages about a secret that the playground breaks on purpose. */
 function stagedLabel(entry) {
-  const content = entry.fromApp ? JSON.stringify([entry.text, entry.blocks]) : '';
+  // A message about Vault only names that secret in passing.
+  const isAboutVault = /^(\S+ )?Vault /.test(entry.text);
+  const content = entry.fromApp && !isAboutVault ? JSON.stringify([entry.text, entry.blocks]) : '';
   const name = state.world.staged.find((each) => content.includes(each));
   return (
     name && h('div', { class: 'staged' }, `Staged example: ${name} is broken on purpose in this playground.`)

@@ -9,7 +9,7 @@ import { type MountTaskOptions, mountTaskTimeoutMs } from './task-options.ts';
 
 type CountOptions = Pick<
   MountTaskOptions,
-  Exclude<keyof WorkSource, 'defersSteps'> | 'cluster' | 'role' | 'log' | 'instance'
+  Exclude<keyof WorkSource, 'defersSteps'> | 'fleet' | 'cluster' | 'role' | 'log' | 'instance'
 >;
 
 /**

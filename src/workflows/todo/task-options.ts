@@ -2,17 +2,17 @@
 
 import type { Log } from '../../core/log.ts';
 import type { Cluster } from '../../core/ports/cluster.ts';
-import type { FleetLayout } from '../../core/ports/fleet.ts';
 import type { ReplyTarget, Surface } from '../../core/ports/surface.ts';
 import type { WeeklySchedule } from '../../core/weekly-slot.ts';
 import type { Role } from '../../engine/leader-election.ts';
+import type { Fleet } from '../../engine/operation.ts';
 import type { Freezes } from '../freeze/store.ts';
 import type { WorkSource } from './read.ts';
 
 export interface MountTaskOptions extends WorkSource {
   readonly cluster: Pick<Cluster, 'health'>;
   readonly freezes: Pick<Freezes, 'readRecent'>;
-  readonly fleet: Pick<FleetLayout, 'clusters'>;
+  readonly fleet: Fleet;
   readonly surface: Surface;
   readonly place: ReplyTarget;
   readonly weekly: WeeklySchedule;

@@ -18,17 +18,13 @@ import { effectLines, restoredLeakLines, withHazards } from './effects.ts';
 import type { RestoreState } from './state.ts';
 
 /** `command` confirms exactly this rollback. */
-export function restorePreviewCard(
-  state: RestoreState,
-  command: BotCommand,
-  status: Pick<OperationStatus, 'maySee'>,
-): Card {
+export function restorePreviewCard(state: RestoreState, command: BotCommand): Card {
   const { target, restores, warnings } = state;
   return {
     state: 'info',
     title: `Undo the changes to ${target} since v${restores}?`,
     lines: [
-      describeRestore(state, status),
+      describeRestore(state),
       ...effectLines(state, { phase: 'working' }),
       ...openCredentials(state, 'issue').map(
         ({ issuer }) =>
@@ -42,12 +38,8 @@ export function restorePreviewCard(
   };
 }
 
-function describeRestore(state: RestoreState, status: Pick<OperationStatus, 'maySee'>): string {
-  const { mount, path, before, restores } = state;
-  const { consumers } = visibleState(state, visibilityFor(state, status));
-  const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatWorkload);
-  const restart = restarted.length === 0 ? '' : `, and restart ${nameOrCount(restarted, 'workload')}`;
-  return `Nothing has been undone yet. If you confirm, a copy of v${restores} will replace v${before} of ${mount}/${path}. Chatelaine will then sync it${restart}.`;
+function describeRestore({ mount, path, before, restores }: RestoreState): string {
+  return `Nothing has been undone yet. If you confirm, a copy of v${restores} will replace v${before} of ${mount}/${path}, and Chatelaine will sync it.`;
 }
 
 export function restoreCard(state: RestoreState, status: OperationStatus): Card {

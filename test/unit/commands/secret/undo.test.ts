@@ -176,7 +176,7 @@ describe('secret undo with the worker', () => {
     const { harness, worker } = await openRotated();
     const preview = await harness.ask(undo);
     expect(wordsOf(preview)).toMatch(
-      /^Undo the changes to media\/jellyfin since v7\?.*will revert api-key\.$/s,
+      /^Undo the changes to media\/jellyfin since v7\?.*will revert api-key\..*Restarts: Deployment media\/jellyfin\.$/s,
     );
     expect(worker.jobs.size).toBe(0);
     const card = await harness.ask(preview.actions![0]!.command);

@@ -7,8 +7,11 @@ import type { KeyName, VaultPath } from '../../../src/core/names/names.ts';
 import { count, listKeys } from '../../../src/core/text.ts';
 import { pathsOf } from '../../../src/engine/permissions/visible-secrets.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
+import { LeakedObjects } from '../../../src/keys/leaks/leaked-objects.ts';
 import { leakedPathsOf } from '../../../src/keys/leaks/leaked-paths.ts';
+import { isLeakOfFile } from '../../../src/workflows/bootstrap/past-leaks.ts';
 import { parseTarget } from '../../../src/workflows/proposals/parse-target.ts';
+import type { ProposeState } from '../../../src/workflows/proposals/proposal.ts';
 
 interface RemovedLeaks {
   /** Only for the card, because a pull request may be public. */
@@ -57,6 +60,22 @@ export async function findRemovedLeaks(
       );
     },
   };
+}
+
+/** The record of a leaked SOPS file stays by itself. */
+export async function removedFileNotes(
+  { records, call }: CommandContext,
+  { progress, object }: ProposeState,
+): Promise<readonly string[]> {
+  if (progress.category !== 'bootstrap') return [];
+  const { target } = progress;
+  const { leaks } = await new LeakedObjects(records).list(call);
+  const leak = leaks.find((each) => isLeakOfFile(each, { target, path: object.path }));
+  if (leak === undefined) return [];
+  const close = commandExample('secret leaked', { scopes: [leak.target], replaced: true });
+  return [
+    `Removing a leaked value doesn’t revoke it. Its leak stays on the to-do list until someone revokes it and runs ${close}.`,
+  ];
 }
 
 function describeLeaks(keys: readonly KeyName[]): string {

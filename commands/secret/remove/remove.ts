@@ -14,7 +14,7 @@ import { isStoredInVault } from '../../../src/workflows/proposals/request.ts';
 import { mountArgument, targetOfChange, unusedMountLines, viewForChange } from '../choose-cluster.ts';
 import { previewCard } from './cards.ts';
 import { planRemovalByName } from './category.ts';
-import { findRemovedLeaks } from './leaks.ts';
+import { findRemovedLeaks, removedFileNotes } from './leaks.ts';
 
 const schema = z.object({
   target: typedName(3).meta({ title: 'Name', description: 'Secret to remove, in the form namespace/name' }),
@@ -82,6 +82,7 @@ export const remove = defineCommand({
     const leaks = await findRemovedLeaks(context, named, isInVault);
     const planned = withCardNotes(removal.state, [
       ...leaks.notes,
+      ...(await removedFileNotes(context, removal.state)),
       ...unusedMountLines({ target, mount, category }),
       ...unusedFlagLines(isInVault ? 'whole-secret' : 'not-in-vault', { path: !isPathUsed }),
     ]);

@@ -72,11 +72,12 @@ export function argoDeployments(argo: ArgoObjects, local: LocalObjects = localOb
     // Argo CD finds its credentials by label, so no Application names a Secret.
     usersOfSecret: () => [],
     decryptionSecrets: () => [],
+    // An Application doesn't say whether a plugin, such as KSOPS, decrypts its files.
     appliedSecrets: () =>
       applications.flatMap((each) =>
         each.resources
           .filter(isAppliedSecret)
-          .map(({ namespace, name }) => ({ namespace, name, unit: { id: unitName(each), decrypts: false } })),
+          .map(({ namespace, name }) => ({ namespace, name, unit: { id: unitName(each) } })),
       ),
   };
 }

@@ -33,9 +33,9 @@ export interface LeakSubject {
   readonly recipients: readonly string[];
 }
 
-/** A Secret whose file was unknown at the report has the kind 'manifest'. */
+/** The file of a Secret may have been unknown at the report. */
 export function mayBeOfFile({ kind, file }: Pick<ClosedLeak, 'kind' | 'file'>): boolean {
-  return file !== undefined || kind === 'age-key' || kind === 'manifest';
+  return file !== undefined || kind === 'age-key' || kind === 'sops-file';
 }
 
 export function isLeakOfFile(

@@ -1,5 +1,8 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { cloudflareToken } from '../../../playground/git-host/sops-files.ts';
+import { refreshByHand } from '../../../playground/kubernetes/argo-cd/user-actions.ts';
 import { bringByPage, pageLinkIn } from '../../real/bring-value.ts';
+import { startBotWorld } from '../../support/bot-world.ts';
 import {
   addApp,
   appFile,
@@ -125,11 +128,38 @@ describe('a file that a deployer applies isn’t left to apply by hand', () => {
     expect(world.kubernetes.valuesOf('media/tunnel')).toEqual([await tokenInGit(world)]);
   });
 
-  test('from a source that can’t be traced, or with a plugin, the result says what to check', async () => {
+  test('from a source that can’t be traced, the result says what to check', async () => {
     const { state, text } = await replaced(await withApp(bucket));
     expect(state).toBe('warning');
     expect(text).toContain('Check that the Secret has the new value');
     expect(text).not.toContain('kubectl apply');
+  });
+
+  test('with KSOPS, the result names the Application', async () => {
+    const world = await startBotWorld({ deployer: 'argocd' });
+    onTestFinished(() => world.close());
+    const [app, path] = ['apps/home/links', 'apps/home/links/secret.sops.yaml'];
+    const named = cloudflareToken.replace('name: cert-manager-secret', 'name: links\n  namespace: home');
+    // The mock has no plugins, so a file without an extension stands in for the output.
+    await push(world, {
+      [path]: named,
+      [`${app}/generated`]: JSON.stringify(secret('links', {})),
+      [`${app}/kustomization.yaml`]: 'namespace: home\nresources: [generated]\ngenerators: [ksops.yaml]\n',
+      'argocd/links.yaml': (await fileAt(world, 'argocd/mealie.yaml')).replaceAll('mealie', 'links'),
+    });
+    const applications = () => world.kubernetes.objects('Application');
+    for (const each of applications()) refreshByHand(world.kubernetes, each);
+    await waitFor(
+      () =>
+        JSON.stringify(applications()).includes('"kind":"Secret"') &&
+        world.kubernetes.object('Secret', 'home', 'links'),
+      'the Secret',
+    );
+    const steps = await said(world, 'set home/links api-token');
+    await editByHand(world, steps, named.replace('data:3VpG', 'data:AAAA'), path);
+    const { text } = await result(world);
+    expect(text).toContain('Argo CD Application argocd/links may apply this file');
+    expect(text).not.toMatch(/kubectl apply|Flux/);
   });
 
   test('with a secretGenerator, it is linked to its Secret', async () => {

@@ -107,6 +107,7 @@ test('the result of a replacement says how to close its leak', async () => {
   await merge(world);
   await message(world, /live in 1 workload[^]*leak is still open.*leaked media\/tunnel --replaced/);
   expect(await said(world, 'todo media')).not.toContain('rotate media/tunnel');
+  expect(await said(world, 'remove media/tunnel')).toContain('doesn’t revoke it');
 });
 
 test('a value that is merged in plaintext is a leak, which stays open until it is encrypted', async () => {

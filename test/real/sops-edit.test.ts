@@ -160,10 +160,11 @@ describe('a file is left to a person', () => {
       isSubstituted: true,
     };
     const card = editCard({ branch: 'b', edit, progress, object: { path: 'f.sops.yaml' } });
-    const commands = card.lines.map(plainText).filter((each) => /^(?:sops|\(printf) /.test(each));
+    const commands = card.lines.map(plainText).filter((each) => /^(?:sops|\(printf|git commit) /.test(each));
     // The prompt appears just before the echo is turned off, which only a program could notice.
     const whenHidden = `(until stty -a </dev/tty | grep -q -- '-icanon.* -echo '; do :; done; echo hidden) &`;
-    await writeFile(join(folder, 'steps'), [whenHidden, ...commands, 'stty -a'].join('\n'));
+    const git = 'git() { echo "ran git $1"; }';
+    await writeFile(join(folder, 'steps'), [whenHidden, git, ...commands, 'stty -a'].join('\n'));
     const PATH = `${dirname(await programPath('sops'))}:${process.env['PATH']}`;
     const running = promisify(execFile)('script', ['-qc', `${shell} steps`, '/dev/null'], {
       cwd: folder,
@@ -175,6 +176,7 @@ describe('a file is left to a person', () => {
     const { stdout } = await running;
     expect(stdout).not.toMatch(/0123|xxx|touch/);
     expect(stdout).toMatch(/ icrnl [^]* icanon .* echo /);
+    expect(stdout.includes('ran git commit')).toBe(value !== 'T0xE');
     const edited = await readFile(join(folder, 'f.sops.yaml'), 'utf8');
     const read = (name: string) =>
       runSops(folder, key, ['decrypt', '--extract', `["${section}"]["${name}"]`, 'f.sops.yaml']);

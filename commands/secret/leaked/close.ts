@@ -5,7 +5,7 @@ import type { CommandReply } from '../../../src/core/cards/card.ts';
 import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { count, listInProse } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
-import { rememberClosedLeak } from '../../../src/workflows/bootstrap/past-leaks.ts';
+import { rememberOpenLeaks } from '../../../src/workflows/bootstrap/past-leaks.ts';
 import { mountsToSearch } from '../../../src/workflows/rotation/batch/mounts.ts';
 import { selectSecrets } from '../../../src/workflows/rotation/batch/selection.ts';
 import type { LeakScope } from '../../../src/workflows/rotation/leaks/keys.ts';
@@ -81,8 +81,7 @@ export async function closeLeaks(
     return { card: { state: 'info', title: question(values), lines: [...lines, caution], actions }, plan };
   }
   context.reviewPlan(plan);
-  for (const object of objects)
-    await rememberClosedLeak(context.records, object, context.clock.now(), context.call);
+  await rememberOpenLeaks(context.records, objects, context.clock.now(), context.call);
   for (const leak of leaks) await leak.close();
   return {
     card: {

@@ -118,18 +118,20 @@ function unlocatedRemark(context: CommandContext, { secrets }: BootstrapCatalog)
 
 function describeRemains(
   leak: LeakedObject,
-  { names, isPlain }: Remains,
+  { names, cause }: Remains,
 ): readonly [problem: string, step: string] {
   const { kind, target } = leak;
   if (kind === 'age-key')
     return [`${nameLeakedObject(leak)} still opens ${nameOrCount(names, 'file')}`, `Finish ${ageKeyRunbook}`];
-  if (isPlain)
+  if (cause === 'plain')
     return [
       `${target} still has ${listKeys(names)} in plaintext`,
       'Encrypt a new value with sops in your own pull request',
     ];
   return [
-    `the ciphertext of ${listKeys(names)} in ${target} hasn’t changed since the report, so the file still has the leaked value`,
+    cause === 'uncompared'
+      ? `${target} was damaged at the report, so it may still have the leaked value of ${listKeys(names)}`
+      : `the ciphertext of ${listKeys(names)} in ${target} hasn’t changed since the report, so the file still has the leaked value`,
     `Replace it with ${commandExample('secret rotate', { target, properties: keysToName(names) })}`,
   ];
 }

@@ -45,11 +45,12 @@ export function editCard(record: EditDetails, { expires, isPushed = false, probl
 }
 
 function editLines(record: EditDetails): readonly Text[] {
-  const { cause, values, isSubstituted } = record.edit ?? {};
+  const { cause, values, isSubstituted, renewsDataKey } = record.edit ?? {};
   return [
     ...(cause === undefined ? [] : [`Chatelaine can’t replace this itself, because ${causes[cause]}.`]),
     'Someone who can decrypt the file must make this change:',
     ...editCommands(record).map((code) => [{ code }]),
+    ...(renewsDataKey ? [chainAdvice] : []),
     ...(values === undefined ? [] : [valueAdvice]),
     ...(values === undefined && isSubstituted ? [formatMarkup(substitutionWarning)] : []),
   ];
@@ -62,12 +63,13 @@ function editLines(record: EditDetails): readonly Text[] {
  */
 function editCommands({ branch, edit, object, progress }: EditDetails): readonly string[] {
   const path = shellPath(object.path);
+  const edits = edit?.values?.map((each) => setCommand(path, each, edit.isSubstituted === true)) ?? [
+    `sops edit ${path}`,
+  ];
   return [
     `git fetch origin && git switch -c ${branch} origin/${edit?.base ?? 'main'}`,
-    ...(edit?.renewsDataKey ? [`sops rotate -i ${path}`] : []),
-    ...(edit?.values?.map((each) => setCommand(path, each, edit.isSubstituted === true)) ?? [
-      `sops edit ${path}`,
-    ]),
+    // Threat: a new data key changes every ciphertext, so after a refused value, the leaked one would look new.
+    ...(edit?.renewsDataKey ? [`sops rotate -i ${path}`, ...edits].map((each) => `${each} &&`) : edits),
     `git commit -m '${describeProposed(progress).replace(/[“”]/g, '')}' ${path} && git push -u origin ${branch}`,
   ];
 }
@@ -114,6 +116,9 @@ function setCommand(path: string, { key, section }: SetValue, isSubstituted: boo
 
 const valueAdvice =
   'Run one line at a time, in Bash or Zsh. You need jq. The prompt hides the value, and keeps it out of your history. Include the final line break of a private key.';
+
+const chainAdvice =
+  'The lines after the first are one command, which starts when you enter the last. If it fails, enter them all again, and don’t commit the file yourself.';
 
 const causes: Readonly<Record<NonNullable<ManualEdit['cause']>, string>> = {
   'other-values': 'the file has other encrypted values',

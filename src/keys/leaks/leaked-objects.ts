@@ -64,6 +64,8 @@ const StoredLeak = z.strictObject({
   workloads: z.array(z.string()).readonly().optional(),
   /** The hashes of the file's leaked ciphertexts. */
   ciphertexts: z.array(z.string()).readonly().optional(),
+  /** Set if a report couldn't read the file, so that its leaked ciphertexts are unknown. */
+  wasDamaged: z.literal(true).optional(),
   /** The names of the file's keys that were merged in plaintext. No hash is stored, because it could reveal a value. */
   plain: z.array(z.string()).readonly().optional(),
   /** For an age key: the values that pull requests have replaced since, each with the hash of the displaced ciphertext. */
@@ -102,7 +104,17 @@ function isPath(leak: StoredLeak | undefined): leak is LeakedPathRecord {
 
 export type LeakedObjectName = Pick<
   LeakedObject,
-  'kind' | 'target' | 'role' | 'vault' | 'path' | 'namespace' | 'file' | 'workloads' | 'ciphertexts' | 'opens'
+  | 'kind'
+  | 'target'
+  | 'role'
+  | 'vault'
+  | 'path'
+  | 'namespace'
+  | 'file'
+  | 'workloads'
+  | 'ciphertexts'
+  | 'wasDamaged'
+  | 'opens'
 >;
 
 export function namespaceOfLeak({
@@ -118,6 +130,8 @@ export const leakedObjects: RecordKind<StoredLeak> = {
   name: 'leak',
   schema: StoredLeak,
   id: idOf,
+  // A release that ignored these fields would let the leak be closed.
+  formats: { newest: 2, of: ({ plain, wasDamaged }) => ((plain ?? wasDamaged) === undefined ? 1 : 2) },
   terminalMaySign: ({ by }, signer) => isFromTerminal({ actor: by }, signer),
 };
 
@@ -150,6 +164,7 @@ function joinReports(earlier: StoredLeak, later: LeakedObject): LeakedObject | u
     ciphertexts: union(earlier.ciphertexts, later.ciphertexts),
     opens: union(earlier.opens, later.opens),
     plain: union(earlier.plain, later.plain),
+    wasDamaged: earlier.wasDamaged ?? later.wasDamaged,
   };
   const isCovered = [
     [keys, known],
@@ -157,7 +172,7 @@ function joinReports(earlier: StoredLeak, later: LeakedObject): LeakedObject | u
     [ofFile.opens, earlier.opens],
     [ofFile.plain, earlier.plain],
   ].every(([joined, before]) => joined?.length === before?.length);
-  return isCovered
+  return isCovered && ofFile.wasDamaged === earlier.wasDamaged
     ? undefined
     : { ...later, ...ofFile, keys, reportedAt, scopes: union(scopes, later.scopes) ?? [] };
 }

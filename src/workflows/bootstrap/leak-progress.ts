@@ -14,8 +14,8 @@ import { findRemains, pathsOfLeaks, type Remains } from './leaks.ts';
 
 export interface FileProgress {
   readonly path: string;
-  /** 'opened' means that the file still lists the leaked recipient. */
-  readonly state: 'opened' | 'unreplaced' | 'plain' | 'unread' | 'replaced' | 'removed';
+  /** 'opened' means that the file still lists the leaked recipient, and 'partly' that only some keys have changed. */
+  readonly state: 'opened' | 'unreplaced' | 'partly' | 'plain' | 'unread' | 'replaced' | 'removed';
   /** The keys that are left. */
   readonly keys: readonly string[];
   readonly hasOwnTokens?: boolean;
@@ -67,11 +67,12 @@ export function progressOfLeak(
 }
 
 function stateOfOwn(
-  { names, unread, isPlain }: Remains,
+  { names, unread, isUnreplaced, cause }: Remains,
   file: RepositoryFile | undefined,
 ): FileProgress['state'] {
-  if (names.length > 0) return isPlain ? 'plain' : 'unreplaced';
+  if (isUnreplaced) return cause === 'plain' ? 'plain' : 'unreplaced';
   if (unread.length > 0) return 'unread';
+  if (names.length > 0) return 'partly';
   return file === undefined ? 'removed' : 'replaced';
 }
 

@@ -41,6 +41,12 @@ export function describeLeakedFile(leak: LeakWithProgress): Text {
   const steps: Readonly<Record<FileProgress['state'], Text>> = {
     opened: replace,
     unreplaced: replace,
+    partly: [
+      `The leak in ${where} is still open, and these keys haven’t changed: ${listKeys(left)}. If they are secret, run `,
+      rotate(target, left),
+      '. ',
+      ...closingStep(target),
+    ],
     plain: `Git has ${what} in plaintext. Revoke the value, and encrypt a new one with sops in your own pull request.`,
     unread: `Can’t tell whether ${what} were replaced after a leak, because a SOPS file is damaged. Repair or remove it.`,
     replaced: [
@@ -88,6 +94,7 @@ function fileStep(key: string, { path, state, keys, hasOwnTokens }: FileProgress
   const steps: Readonly<Record<FileProgress['state'], readonly Inline[]>> = {
     opened: ['the key still opens it, so re-encrypt it first.'],
     unreplaced: replace,
+    partly: replace,
     plain: replace,
     unread: ['it is damaged, so repair or remove it.'],
     replaced: ['replaced since the report.'],

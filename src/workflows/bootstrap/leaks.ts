@@ -1,6 +1,6 @@
 /** Describes the leak of a bootstrap secret for its record, and compares that record with the files as they are now. */
 
-import { keysOf } from '../../core/formats/sops/summary.ts';
+import { keysOf, type SopsValue } from '../../core/formats/sops/summary.ts';
 import { locateName, noFocus, qualifiedNamespace } from '../../core/names/locate.ts';
 import { everyNamespace, formatObjectName } from '../../core/names/names.ts';
 import type { Fleet } from '../../engine/operation.ts';
@@ -30,13 +30,25 @@ export function leakOfFile(
   secret: BootstrapSecret,
   keys: readonly string[] | undefined,
 ): LeakedObjectName {
-  const leaked = (secret.file?.values ?? []).filter(({ key }) => keys?.includes(key) ?? true);
+  const leaked = secret.file && reportedAmong(secret.file.values, keys).slice(0, maxStored);
   return {
     kind: locateName(noFocus, secret.name).name === secret.path ? 'encrypted-file' : 'sops-file',
     ...placeOf(secret),
     workloads: usersOf(fleet, secret)?.slice(0, maxStored),
-    ciphertexts: leaked.slice(0, maxStored).map(({ digest }) => digest),
+    ...(leaked ? { ciphertexts: leaked.map(({ digest }) => digest) } : { wasDamaged: true }),
   };
+}
+
+export function reportedAmong(
+  values: readonly SopsValue[],
+  keys: readonly string[] | undefined,
+): readonly SopsValue[] {
+  return values.filter(({ key }) => keys?.includes(key) ?? true);
+}
+
+/** An older record has an empty list for that. */
+export function wasReportedDamaged({ wasDamaged, ciphertexts }: LeakedObject): boolean {
+  return wasDamaged ?? ciphertexts?.length === 0;
 }
 
 /** `secret` is absent for a key that is kept elsewhere, such as that of Talos. `recipient` is absent if it is unknown. */
@@ -95,8 +107,8 @@ export interface Remains {
   readonly names: readonly string[];
   /** Whether that shows that the leak is still open. A report of a whole file may cover keys that aren't secret. */
   readonly isUnreplaced: boolean;
-  /** Set if `names` are keys in plaintext. */
-  readonly isPlain?: true;
+  /** Set if `names` are keys in plaintext, or keys whose leaked ciphertext is unknown. */
+  readonly cause?: 'plain' | 'uncompared';
   /** The files that may have a leaked value, and that couldn't be read. */
   readonly unread: readonly string[];
 }
@@ -117,12 +129,32 @@ export function findRemains(catalog: Listed, leak: LeakedObject): Remains | unde
     return { names, isUnreplaced: names.length > 0, unread: unreadFiles(catalog) };
   }
   const own = listing.files.find(({ path }) => path === leak.file);
-  const remains = findLeakedValues(listing, leak);
   // A file that is gone may have been moved.
-  if (own === undefined) return { ...remains, unread: unreadFiles(catalog) };
-  const plain = stillPlain(own, leak);
-  if (plain.length > 0) return { names: plain, isUnreplaced: true, isPlain: true, unread: [] };
-  return { ...remains, unread: 'problem' in own.summary ? [own.path] : [] };
+  const holders = own ? [own] : listing.files.filter((each) => mayDefineTarget(each, leak));
+  const plain = [...new Set(holders.flatMap((each) => stillPlain(each, leak)))];
+  if (plain.length > 0) return { names: plain, isUnreplaced: true, cause: 'plain', unread: [] };
+  const remains = findLeakedValues(listing, leak);
+  if (own === undefined) {
+    const unencrypted = leak.plain ? listing.files.filter((each) => !mayBeEncrypted(each)) : [];
+    return { ...remains, unread: [...unreadFiles(catalog), ...unencrypted.map(({ path }) => path)] };
+  }
+  if ('problem' in own.summary) return { ...remains, unread: [own.path] };
+  const values = wasReportedDamaged(leak) ? reportedAmong(own.summary.values, leak.keys) : [];
+  return values.length > 0
+    ? { names: keysOf({ values }), isUnreplaced: true, cause: 'uncompared', unread: [] }
+    : { ...remains, unread: [] };
+}
+
+/** If the target is a path, nothing tells its file from any other. */
+function mayDefineTarget({ summary }: RepositoryFile, { kind, target }: LeakedObject): boolean {
+  if ('problem' in summary) return false;
+  const own = locateName(noFocus, target).name;
+  return (
+    kind === 'encrypted-file' ||
+    summary.secrets.some(({ namespace, name }) =>
+      namespace === undefined ? own.endsWith(`/${name}`) : own === formatObjectName({ namespace, name }),
+    )
+  );
 }
 
 function stillPlain(file: RepositoryFile, { plain = [] }: LeakedObject): readonly string[] {

@@ -4,24 +4,25 @@ import { z } from 'zod';
 import type { Call } from '../../core/async/call.ts';
 import { recipientId } from '../../core/formats/sops/summary.ts';
 import type { RecordKind, RecordStore } from '../../engine/records/records.ts';
-import { type LeakedObject, LeakedObjects } from '../../keys/leaks/leaked-objects.ts';
+import { type LeakedObjectName, LeakedObjects } from '../../keys/leaks/leaked-objects.ts';
 
-const ClosedLeak = z.strictObject({
+const PastLeak = z.strictObject({
   kind: z.string(),
   target: z.string(),
   file: z.string().optional(),
   role: z.string().optional(),
-  closedAt: z.iso.datetime(),
+  opens: z.array(z.string()).readonly().optional(),
+  openAt: z.iso.datetime(),
 });
 
-type ClosedLeak = z.infer<typeof ClosedLeak>;
+type PastLeak = z.infer<typeof PastLeak>;
 
-const ClosedLeaks = z.strictObject({ leaks: z.array(ClosedLeak) });
+const PastLeaks = z.strictObject({ leaks: z.array(PastLeak) });
 
-/** The latest closed leaks of files and age keys, oldest first. The CLI closes leaks too. */
-export const closedFileLeaks: RecordKind<z.infer<typeof ClosedLeaks>> = {
+/** The latest reports and closings of leaks of files and age keys, oldest first. The CLI writes them too. */
+export const closedFileLeaks: RecordKind<z.infer<typeof PastLeaks>> = {
   name: 'optional-closed-file-leaks',
-  schema: ClosedLeaks,
+  schema: PastLeaks,
   terminalMaySign: (_record, signer) => signer === 'terminal',
 };
 
@@ -34,37 +35,46 @@ export interface LeakSubject {
 }
 
 /** The file of a Secret may have been unknown at the report. */
-export function mayBeOfFile({ kind, file }: Pick<ClosedLeak, 'kind' | 'file'>): boolean {
+export function mayBeOfFile({ kind, file }: Pick<PastLeak, 'kind' | 'file'>): boolean {
   return file !== undefined || kind === 'age-key' || kind === 'sops-file';
 }
 
 export function isLeakOfFile(
-  leak: Omit<ClosedLeak, 'closedAt'>,
+  leak: Omit<PastLeak, 'openAt'>,
   { target, path }: Omit<LeakSubject, 'recipients'>,
 ): boolean {
   return leak.kind !== 'age-key' && mayBeOfFile(leak) && (leak.file === path || leak.target === target);
 }
 
-function exposes(leak: Omit<ClosedLeak, 'closedAt'>, subject: LeakSubject): boolean {
-  const { kind, role } = leak;
+/** The history stays readable, so a leaked age key also exposes the files that have since been re-encrypted. */
+export function exposes(leak: Omit<PastLeak, 'openAt'>, subject: LeakSubject): boolean {
+  const { kind, role, opens = [] } = leak;
   if (kind !== 'age-key') return isLeakOfFile(leak, subject);
-  return role === undefined || subject.recipients.map(recipientId).includes(role);
+  return (
+    role === undefined || opens.includes(subject.path) || subject.recipients.map(recipientId).includes(role)
+  );
 }
 
-/** Call it before the leak's record is removed. A list that can't be read is left, because it then counts as unknown. */
-export async function rememberClosedLeak(
+/**
+ * Call it before a leak's record is removed, and also after a report, because the previous release closes a leak
+ * without it. A list that can't be read is left, because it then counts as unknown.
+ */
+export async function rememberOpenLeaks(
   records: RecordStore,
-  { kind, target, file, role }: LeakedObject,
+  open: readonly LeakedObjectName[],
   now: number,
   call: Call,
 ): Promise<void> {
-  if (!mayBeOfFile({ kind, file })) return;
-  const closed = { kind, target, file, role, closedAt: new Date(now).toISOString() };
+  const openAt = new Date(now).toISOString();
+  const added = open
+    .filter(mayBeOfFile)
+    .map(({ kind, target, file, role, opens }) => ({ kind, target, file, role, opens, openAt }));
+  if (added.length === 0) return;
   for (;;) {
     call.signal.throwIfAborted();
     const stored = await records.of(closedFileLeaks).get(call);
     if (stored?.rejected !== undefined) return;
-    const leaks = [...(stored?.record.leaks ?? []), closed].slice(-maxKept);
+    const leaks = [...(stored?.record.leaks ?? []), ...added].slice(-maxKept);
     if ((await records.of(closedFileLeaks).save(stored, { leaks }, call)) !== undefined) return;
   }
 }
@@ -84,9 +94,9 @@ export async function findLeakSince(
   const open = await new LeakedObjects(records).list(call);
   const stored = await records.of(closedFileLeaks).get(call);
   const kept = stored?.record?.leaks ?? [];
-  const closed = kept.filter(({ closedAt }) => closedAt >= since);
-  if ([...open.leaks, ...closed].some((each) => exposes(each, subject))) return 'leaked';
-  return open.problem !== undefined || stored?.rejected !== undefined || closed.length >= maxKept
+  const past = kept.filter(({ openAt }) => openAt >= since);
+  if ([...open.leaks, ...past].some((each) => exposes(each, subject))) return 'leaked';
+  return open.problem !== undefined || stored?.rejected !== undefined || past.length >= maxKept
     ? 'unknown'
     : 'none';
 }

@@ -6,6 +6,7 @@ import {
   editByHand,
   encrypted,
   fileAt,
+  folder,
   merge,
   message,
   recipient,
@@ -19,6 +20,13 @@ import {
 /* Tests the way back from a SOPS value that breaks its app, and what a merge means for a leak. */
 
 const push = (world, files) => world.gitHost.as('ada').push('main', files);
+
+const leakLeases = ({ kubernetes }) =>
+  kubernetes
+    .objects('Lease', 'chatelaine')
+    .filter(({ metadata }) => /^leak-[0-9a-f]{32}$/.test(metadata.name));
+
+const leakRecord = (world) => leakLeases(world)[0].metadata.annotations['chatelaine.dev/record'];
 
 async function withFailure(beforeMerge = async (_world) => {}) {
   const world = await startWorld();
@@ -61,6 +69,32 @@ describe('a replacement that breaks its app', () => {
       await push(world, { [appFile]: before });
     });
     expect(text).toContain('previous value has leaked');
+  });
+
+  test('remembers a report whose record the previous release has removed', async () => {
+    const { world } = await withFailure();
+    await said(world, 'leaked media/tunnel --confirm');
+    for (const { metadata } of leakLeases(world))
+      world.kubernetes.remove('Lease', 'chatelaine', metadata.name);
+    expect(await said(world, 'todo media')).not.toContain(appFile);
+    expect(await said(world, 'undo media/tunnel')).toContain('reported as leaked');
+  });
+
+  test('never brings back a value that a leaked age key has opened, also once its leak is closed', async () => {
+    const world = await startWorld();
+    await addApp(world);
+    await said(world, 'leaked flux-system/sops-age --confirm');
+    await push(world, {
+      '.sops.yaml': (await fileAt(world, '.sops.yaml')).replace(recipient, talosRecipient),
+    });
+    await push(world, { [appFile]: await encrypted(world, appFile, secret('tunnel', { token: 'old' })) });
+    await said(world, 'rotate media/tunnel --kind hex');
+    world.kubernetes.setBehavior('media/tunnel', { crashes: 'on new value' });
+    await merge(world);
+    expect((await result(world)).text).toMatch(/previous value has leaked[^]*\[Try again\]/);
+    for (const { metadata } of leakLeases(world))
+      world.kubernetes.remove('Lease', 'chatelaine', metadata.name);
+    expect(await said(world, 'undo media/tunnel')).toContain('reported as leaked');
   });
 
   test('isn’t undone after the file or its rule has changed, and an undo is held after a report', async () => {
@@ -110,6 +144,24 @@ test('the result of a replacement says how to close its leak', async () => {
   expect(await said(world, 'remove media/tunnel')).toContain('doesn’t revoke it');
 });
 
+test.each(['', ' token'])('a leak of a damaged file stays open after its repair (%j)', async (key) => {
+  const world = await startWorld();
+  await addApp(world);
+  const whole = await fileAt(world, appFile);
+  await push(world, { [appFile]: `<<<<<<< HEAD\n${whole}` });
+  await said(world, `leaked ${appFile}${key} --confirm`);
+  expect(leakRecord(world)).toMatch(/^v2:/);
+  await push(world, { [appFile]: whole });
+  expect(await said(world, 'todo')).toContain(`/secret rotate ${appFile} token`);
+  expect(await said(world, `leaked ${appFile} --replaced`)).toContain('was damaged at the report');
+  await said(world, `rotate ${appFile} token --kind hex`);
+  await merge(world);
+  await message(world, /leak is still open/);
+  expect(await said(world, `leaked ${appFile} --replaced`)).toContain('Have you replaced');
+  await push(world, { [appFile]: whole });
+  expect(await said(world, `leaked ${appFile} --replaced`)).toContain('still has the leaked value');
+});
+
 test('a value that is merged in plaintext is a leak, which stays open until it is encrypted', async () => {
   const world = await startWorld();
   await addApp(world, { values: { token: 'old', user: 'me' } });
@@ -123,6 +175,13 @@ test('a value that is merged in plaintext is a leak, which stays open until it i
   expect(await said(world, 'status media/tunnel')).toMatch(/open leak[^]*Git has “token” in media\/tunnel/);
   expect(await said(world, 'leaked media/tunnel --replaced')).toContain('still has “token” in plaintext');
   expect(JSON.stringify(world.kubernetes.objects('Lease', 'chatelaine'))).not.toContain('7f12');
+  expect(leakRecord(world)).toMatch(/^v2:/);
+  const moved = `${folder}/moved.sops.yaml`;
+  await push(world, { [appFile]: null, [moved]: plain });
+  expect(await said(world, 'leaked media/tunnel --replaced')).toContain('still has “token” in plaintext');
+  await push(world, { [moved]: JSON.stringify(secret('tunnel', { token: 'plain-7f12' })) });
+  expect(await said(world, 'leaked media/tunnel --replaced')).toContain(`can’t read ${moved}`);
+  await push(world, { [moved]: null });
   await push(world, {
     [appFile]: await encrypted(world, appFile, secret('tunnel', { token: 'new', user: 'me' })),
   });

@@ -179,6 +179,18 @@ describe('a leak', () => {
     expect(await said(world, 'todo media')).not.toContain(appFile);
   });
 
+  test('of a whole file gives its closing step once some of its values have changed', async () => {
+    const world = await startWorld();
+    await addApp(world, { values: { token: 'old', user: 'me' } });
+    await said(world, 'leaked media/tunnel --confirm');
+    expect(await said(world, 'todo media')).not.toContain('--replaced');
+    const whole = await fileAt(world, appFile);
+    await push(world, { [appFile]: whole.replace(/(token: "?ENC\[AES256_GCM,data:)/, '$1AAAA') });
+    expect(await said(world, 'todo media')).toMatch(
+      /haven’t changed: “user”.*rotate media\/tunnel user.*leaked media\/tunnel --replaced/,
+    );
+  });
+
   test('counts a file with any name, if Flux applies its Secret', async () => {
     const world = await startWorld();
     await addApp(world, { name: 'secret.yaml' });
@@ -252,11 +264,13 @@ describe('a leak', () => {
     expect(await said(world, 'todo')).toContain(`${appFile}: not replaced since the report: token`);
     expect(await said(world, 'rotate media/tunnel --kind hex')).toContain('waiting for approval');
     await merge(world);
-    await result(world);
+    expect((await result(world)).text).toMatch(/old age key is still open.*secret todo/);
     const steps = await said(world, 'todo');
     expect(steps).toContain(`${appFile}: replaced since`);
     expect(steps).toMatch(/\n.{0,9}bootstrap\/sops-age.sops.yaml: the key still opens it/);
-    expect(await said(world, 'set flux-system/key a')).toMatch(/sops rotate -i [^]*sops set /);
+    expect(await said(world, 'set flux-system/key a')).toMatch(
+      /sops rotate -i \S+ &&[^]*sops set .* &&[^]*git commit/,
+    );
   });
 
   test('of the age key asks for its recipient if several may be it', async () => {

@@ -254,12 +254,20 @@ function actionsOf(state: ReplaceState): readonly Action[] {
 }
 
 function openLeakLines(state: ReplaceState): readonly Text[] {
-  const { openLeak, ending } = state.merged ?? {};
-  if (openLeak === undefined || ending !== undefined || isSuperseded(state) || isBroken(state)) return [];
-  return state.encrypted?.undoes === undefined
-    ? [['Its leak is still open. ', ...closingStep(openLeak)]]
-    : [];
+  const { openLeak, hasOpenKeyLeak, isExposed, restoresLeak, ending } = state.merged ?? {};
+  if (restoresLeak || ending !== undefined || isSuperseded(state) || isBroken(state)) return [];
+  return [
+    ...(openLeak === undefined ? [] : [['Its leak is still open. ', ...closingStep(openLeak)]]),
+    ...(hasOpenKeyLeak && !isExposed ? [keyLeakStep] : []),
+  ];
 }
+
+/** The item may wait for other files, so the result doesn't offer to close it. */
+const keyLeakStep: Text = [
+  'The leak of its old age key is still open. Revoke the old value. For the steps that are left, run ',
+  botCommand('secret todo'),
+  '.',
+];
 
 function remedies(state: ReplaceState): readonly Text[] {
   const { consumers } = state;

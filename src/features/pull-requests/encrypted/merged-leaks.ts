@@ -6,7 +6,8 @@ import { qualifiedNamespace } from '../../../core/names/locate.ts';
 import type { StepContext } from '../../../engine/operation.ts';
 import { type LeakedObject, LeakedObjects } from '../../../keys/leaks/leaked-objects.ts';
 import { keysToName } from '../../../workflows/bootstrap/leak-wording.ts';
-import { isLeakOfFile } from '../../../workflows/bootstrap/past-leaks.ts';
+import { reportedAmong, wasReportedDamaged } from '../../../workflows/bootstrap/leaks.ts';
+import { exposes, isLeakOfFile } from '../../../workflows/bootstrap/past-leaks.ts';
 import { type ApplyState, namespaceToCheck } from '../../../workflows/proposals/proposal.ts';
 import { type FileAt, isWhole, newlyPlainKeys } from './compare.ts';
 import type { MergedFile, ReplaceState } from './state.ts';
@@ -56,24 +57,33 @@ function plainKeys({ before, file }: Versions, requested: readonly string[]): re
     : [];
 }
 
-/** Returns the name under which the file has an open leak, if it has one. */
+/** Returns what the result has to say about the leaks that are still open. */
 export async function updateOpenLeaks(
   { state, records }: Recorder<ReplaceState>,
   merged: MergedFile,
   versions: Versions,
   call: Call,
-): Promise<string | undefined> {
+): Promise<Pick<MergedFile, 'openLeak' | 'hasOpenKeyLeak' | 'restoresLeak'>> {
   const { object, progress, encrypted } = state;
   const store = new LeakedObjects(records);
   const { leaks } = await store.list(call);
-  const own = leaks.find((each) => isLeakOfFile(each, { target: progress.target, path: object.path }));
+  const subject = { target: progress.target, path: object.path, recipients: encrypted?.recipients ?? [] };
+  const open = leaks.filter((each) => exposes(each, subject));
+  const own = open.filter((each) => isLeakOfFile(each, subject));
+  const isUndo = encrypted?.undoes !== undefined;
   const { before, file } = versions;
   if (isWhole(before) && isWhole(file) && merged.ending === undefined) {
-    const change =
-      encrypted?.undoes === undefined ? noteReplaced(state, merged, before, file) : noteRestored(own, file);
-    for (const leak of leaks.filter(change.isAbout)) await store.amend(leak, call, change.amend);
+    const changes = isUndo
+      ? [noteRestored(own, file)]
+      : [noteRepaired(own, before), noteReplaced(state, merged, before, file)];
+    for (const { isAbout, amend } of changes)
+      for (const leak of open.filter(isAbout)) await store.amend(leak, call, amend);
   }
-  return own?.target;
+  return {
+    openLeak: own[0]?.target,
+    hasOpenKeyLeak: open.length > own.length || undefined,
+    restoresLeak: (isUndo && open.length > 0) || undefined,
+  };
 }
 
 interface LeakChange {
@@ -82,12 +92,21 @@ interface LeakChange {
 }
 
 /** The restored values may be the ones that were reported meanwhile. */
-function noteRestored(own: LeakedObject | undefined, { values }: SopsFile): LeakChange {
-  const restored = values.map(({ digest }) => digest);
+function noteRestored(own: readonly LeakedObject[], { values }: SopsFile): LeakChange {
+  return { isAbout: (leak) => own.includes(leak), amend: (leak) => withCiphertexts(leak, values) };
+}
+
+/** If the report couldn't read the file, the leaked values are those that the replacement has found. */
+function noteRepaired(own: readonly LeakedObject[], { values }: SopsFile): LeakChange {
   return {
-    isAbout: (leak) => leak === own,
-    amend: (leak) => ({ ...leak, ciphertexts: [...new Set([...(leak.ciphertexts ?? []), ...restored])] }),
+    isAbout: (leak) => own.includes(leak) && wasReportedDamaged(leak),
+    amend: (leak) => ({ ...withCiphertexts(leak, reportedAmong(values, leak.keys)), wasDamaged: undefined }),
   };
+}
+
+function withCiphertexts(leak: LeakedObject, values: SopsFile['values']): LeakedObject {
+  const added = values.map(({ digest }) => digest);
+  return { ...leak, ciphertexts: [...new Set([...(leak.ciphertexts ?? []), ...added])] };
 }
 
 function noteReplaced(

@@ -55,9 +55,8 @@ async function compare(context: ReplaceContext): Promise<void> {
     const merge = await readMergedFile(context, call);
     await recordPlainValues(context, merge, call);
     await forgetFailure(context.records, object.path, call);
-    const openLeak = await updateOpenLeaks(context, merge.merged, merge, call);
-    const restoresLeak = openLeak !== undefined && encrypted?.undoes !== undefined;
-    return { unit: merge.unit, merged: { ...merge.merged, openLeak, ...(restoresLeak && { restoresLeak }) } };
+    const leaks = await updateOpenLeaks(context, merge.merged, merge, call);
+    return { unit: merge.unit, merged: { ...merge.merged, ...leaks } };
   };
   const { merged, unit } = await retryWhileUnavailable(context.clock, call, read, {
     also: ['cache-not-ready'],

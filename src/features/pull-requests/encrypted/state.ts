@@ -24,6 +24,8 @@ const MergedFile = z.strictObject({
   isExposed: z.boolean().optional(),
   /** The name under which the file had an open leak at the merge. */
   openLeak: z.string().optional(),
+  /** Set if an age key that has opened it had an open leak at the merge. */
+  hasOpenKeyLeak: z.boolean().optional(),
   /** Set if an undo was merged although a leak was reported meanwhile. */
   restoresLeak: z.boolean().optional(),
   secrets: z.array(ChangedSecret).readonly(),

@@ -79,7 +79,7 @@ async function findInScope(
 ): Promise<readonly KeyName[]> {
   const { contexts } = mountsToSearch(context, [scope]);
   const all = await Promise.all(contexts.map((each) => limitToKeys(selectInMount(each, [scope]), names)));
-  const inFiles = (await findUnmanagedValues(context, [scope])).files.matched.get(scope) ?? [];
+  const inFiles = (await findUnmanagedValues(context, [scope], names)).files.matched.get(scope) ?? [];
   return names.filter((name) => inFiles.includes(name) || all.some(({ found }) => found.includes(name)));
 }
 

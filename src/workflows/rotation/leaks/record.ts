@@ -35,6 +35,7 @@ import { existingKeys } from '../../../keys/selection/existing.ts';
 import { findLeaves } from '../../../keys/selection/nested.ts';
 import { isReported } from '../../../keys/state/leaks-in-use.ts';
 import { leakPatch } from '../../../keys/state/reported-values.ts';
+import { rememberOpenLeaks } from '../../bootstrap/past-leaks.ts';
 import {
   type BatchPlan,
   type BatchState,
@@ -141,6 +142,10 @@ export async function recordLeak(
       { ...context, ...inView(context, same[0]?.view) },
       same.map(({ update }) => update),
     );
+  const permitted = plan.leakedObjects.filter((each) => mayReport(context, each));
+  await attempt(call, () => rememberOpenLeaks(records, permitted, context.clock.now(), call)).recover(
+    () => undefined,
+  );
   return { ...outcome, isRecorded: true };
 }
 

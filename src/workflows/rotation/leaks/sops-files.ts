@@ -29,7 +29,7 @@ export interface LeakedFiles {
   readonly hidden: number;
 }
 
-/** With `keys`, only the files that have one of them get a step. */
+/** With `keys`, only the files that may have one of them get a step. A damaged file may have any. */
 export function selectLeakedFiles(
   context: Context,
   catalog: BootstrapCatalog,
@@ -43,8 +43,10 @@ export function selectLeakedFiles(
   const isVisible = (each: BootstrapSecret): boolean => mayAccess(context, 'read', each);
   const all = [...new Set(selections.flatMap(([, some]) => some))];
   const visible = all.filter(isVisible);
+  const possibleKeys = (each: BootstrapSecret): readonly string[] =>
+    each.problem === undefined ? keysIn(each) : (keys ?? []);
   const { ageKeys = [], files = [] } = Object.groupBy(
-    visible.filter((each) => keys?.some((key) => keysIn(each).includes(key)) ?? true),
+    visible.filter((each) => keys?.some((key) => possibleKeys(each).includes(key)) ?? true),
     ({ isAgeKey }) => (isAgeKey && (keys?.some(isAgeKeyName) ?? true) ? 'ageKeys' : 'files'),
   );
   const mayName =
@@ -59,8 +61,8 @@ export function selectLeakedFiles(
     matched: new Map<FreezeScope, readonly string[]>([
       ...selections
         .filter(([, some]) => some.some(isVisible))
-        .map(([scope, some]) => [scope, some.filter(isVisible).flatMap(keysIn)] as const),
-      ...recipients.map((scope) => [scope, keys ?? []] as const),
+        .map(([scope, some]) => [scope, some.filter(isVisible).flatMap(possibleKeys)] as const),
+      ...recipients.map((scope) => [scope, []] as const),
     ]),
     secrets: new Set(
       visible.flatMap(({ view, secrets }) => secrets.map((each) => formatFullName(view, each))),

@@ -160,6 +160,8 @@ async function selectItems(
   if (secret.paths.some((each) => catalog.unread.has(each)))
     throw dismissError(secret, `its metadata couldn’t be read (${catalog.why})`, 'Try again.');
   const items = (reopen ? dismissed : open)
+    // Only `leaked --replaced` closes a leak that has no key in Vault.
+    .filter(({ object }) => object === undefined)
     .filter((each) => each.kind === (kind ?? each.kind) && each.path === (path ?? each.path))
     .filter((each) => keys.length === 0 || keys.some((name) => isAbout(each, name)));
   if (items.length === 0 || !keys.every((name) => items.some((each) => isAbout(each, name))))

@@ -31,6 +31,7 @@ interface RecordedWork {
   readonly dismissed: readonly WorkItem[];
   /** For each of the given mounts, the leaks of its removed secrets. */
   readonly inMounts: readonly (readonly WorkItem[])[];
+  readonly dismissedInMounts: readonly WorkItem[];
   readonly gaps: readonly string[];
 }
 
@@ -54,6 +55,7 @@ export async function readRecordedWork(
     open: [...objects.items, ...roles.map(itemOfObject), ...merges.open.filter(isInScope)],
     dismissed: merges.dismissed.filter(isInScope),
     inMounts: orphaned.map(({ items }) => items),
+    dismissedInMounts: orphaned.flatMap(({ dismissed }) => dismissed),
     gaps: [objects, merges, ...orphaned].flatMap(({ gaps }) => gaps),
   };
 }

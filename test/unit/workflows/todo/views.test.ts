@@ -79,3 +79,16 @@ test.each([
   expect(await countedKinds(harness)).toEqual([kind]);
   expect(await home(harness)).toContain('1 task needs your attention');
 });
+
+test.each([
+  ['password-hash', ['leaked']],
+  ['unsupported-keys', ['leaked']],
+  ['unrecorded-keys', ['leaked']],
+  ['certificate', []],
+])('the recorded leak of a %s with a secret’s name gives its status the items %j', async (kind, items) => {
+  const harness = openHarness();
+  await reportLeak({ kind, target: 'home/sonarr', role: 'token' })(harness);
+  expect(await kindsIn(harness, 'secret todo')).toEqual(['leaked']);
+  expect(await kindsIn(harness, 'secret status home/sonarr')).toEqual(items);
+  expect(shownText(await harness.ask('secret status home/sonarr')).includes('leak')).toBe(items.length > 0);
+});

@@ -2,15 +2,18 @@
 
 import { commandFromLine } from '../../core/cards/bot-command.ts';
 import { type Card, type CommandReply, formatMarkup } from '../../core/cards/card.ts';
+import { isTransient } from '../../core/errors.ts';
 import { type Invocation, isReadOnly } from '../dispatcher/command.ts';
 import type { Interaction, SlackContext } from './context.ts';
 
 /** Returns the reply's card. If that is a question or a preview, it can be cancelled. */
-export function cardOfReply(request: Invocation, { card, pending, done }: CommandReply): Card | undefined {
-  if (pending === undefined || !card?.actions?.length) return card;
-  // An error's Try again isn't a question, and the command may already have recorded something.
-  const isError = card.state === 'failure' && !card.actions.some(({ confirms }) => confirms);
-  return isError ? card : asQuestion(request, card, done);
+export function cardOfReply(
+  request: Invocation,
+  { card, pending, done, refusal }: CommandReply,
+): Card | undefined {
+  // An outage's Try again isn't a question, and the command may already have recorded something.
+  const isQuestion = pending !== undefined && !isTransient(refusal);
+  return isQuestion && card?.actions?.length ? asQuestion(request, card, done) : card;
 }
 
 export function asQuestion({ command, rawArgs }: Invocation, card: Card, done?: string): Card {

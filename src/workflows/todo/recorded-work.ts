@@ -23,7 +23,9 @@ interface RecordMount {
   readonly secretSync: Pick<SecretSync, 'externalSecrets'>;
 }
 
-export type RecordFilter = (record: Parameters<typeof isObjectInScope>[0]) => boolean;
+export type RecordFilter = (
+  record: Parameters<typeof isObjectInScope>[0] & { readonly path?: string | undefined },
+) => boolean;
 
 interface RecordedWork {
   /** Leaked certificates, files and passwords, and unapproved merges. They belong to no mount. */

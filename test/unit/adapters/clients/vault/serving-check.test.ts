@@ -123,11 +123,13 @@ test.each([
     data,
   };
   let failsLogins = false;
-  const standby = await startHttpStandIn('standby', ({ url }) =>
-    failsLogins && url.endsWith('/login')
+  const standby = await startHttpStandIn('standby', ({ url }) => {
+    // Without a renewal, a wrapped response would show that the node can write.
+    if (url.endsWith('/capabilities-self')) return { status: 403, body: { errors: ['permission denied'] } };
+    return failsLogins && url.endsWith('/login')
       ? { status: 500, body: { errors: ['failed'] } }
-      : { status: 200, body },
-  );
+      : { status: 200, body };
+  });
   const client = await openWorld({ vault: { address: standby.url, replicas: [] } });
   onTestFinished(() => client.close().then(() => standby.close()));
   const { vault } = client.adapter;

@@ -62,8 +62,10 @@ export interface VaultStatus {
   readonly session: VaultSession;
   readonly stores: readonly Store[];
   readonly secrets: readonly SyncedSecret[];
-  /** The failing ExternalSecrets that the user may see. */
-  readonly failing: readonly SyncedSecret[];
+  /** The ExternalSecrets that the user may see, and so the only ones to name. */
+  readonly visible: readonly SyncedSecret[];
+  /** Whether the request for a Lease failed, which is also the evidence for the alert about the API server. */
+  readonly lacksApiServer: boolean;
   readonly staleCacheNotes: readonly string[];
   /** The clusters that use this Vault, but that the bot can't watch right now. */
   readonly unreachable?: readonly string[] | undefined;

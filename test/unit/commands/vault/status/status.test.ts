@@ -3,7 +3,8 @@ import type { RaftStatus } from '../../../../../src/core/ports/vault.ts';
 import { isoTime, newIncident } from '../../../../../src/workflows/health/incident.ts';
 import { restartRecord } from '../../../../../src/workflows/health/restarts.ts';
 import { externalSecret } from '../../../../support/fake-cluster.ts';
-import { openHarness, shownText } from '../../../../support/harness.ts';
+import { fault } from '../../../../support/fake-vault.ts';
+import { mediaPerson, openHarness, shownText } from '../../../../support/harness.ts';
 import { wordsOf } from '../../../../support/read-card.ts';
 import { putSigned } from '../../../../support/records.ts';
 
@@ -76,6 +77,31 @@ describe('vault status', () => {
     const card = await harness.ask('vault status');
     expect(card.state).toBe(state);
     expect(shownText(card)).toContain('Failing: media/denied');
+  });
+
+  test('names no ExternalSecret whose path the user’s grant leaves out', async () => {
+    const harness = openHealthyHarness();
+    const ready = { status: 'False', reason: 'SecretSyncedError', message: '' };
+    const refreshTime = isoTime(Date.now());
+    harness.cluster.add(
+      externalSecret('media/own', ['media/own#key'], { ready }),
+      externalSecret('media/hidden', ['other/a#key'], { ready }),
+      externalSecret('media/hidden-due', ['other/b#key'], { refreshTime }),
+    );
+    const text = shownText(await harness.ask('vault status', mediaPerson));
+    expect(text).toContain('Failing: media/own');
+    expect(text).not.toContain('hidden');
+  });
+
+  test.each([
+    ['answers', /Chatelaine can’t log in.*token reviewer/s],
+    ['fails', /can’t check the cluster.*can’t use that server either/s],
+  ])('explains a refused login and a broken watch while the API server %s', async (apiServer, words) => {
+    const harness = openHealthyHarness();
+    harness.vault.fault = async () => ({ cause: 'login-refused', why: 'permission denied' });
+    harness.cluster.problems = ['ExternalSecrets: forbidden'];
+    if (apiServer === 'fails') harness.leases.get = () => Promise.reject(fault('kubernetes-unreachable'));
+    expect(shownText(await harness.ask('vault status'))).toMatch(words);
   });
 
   test('names the setting to change for an unreachable node that Raft doesn’t list', async () => {

@@ -2,7 +2,9 @@
 
 import type { CommandReply } from '../../src/core/cards/card.ts';
 import { errorBeforeChange } from '../../src/core/errors.ts';
+import { qualifiedName } from '../../src/core/names/locate.ts';
 import type { KeyName } from '../../src/core/names/names.ts';
+import { listUpTo } from '../../src/core/text.ts';
 import { type CommandContext, commandPart } from '../../src/interfaces/dispatcher/command.ts';
 import type { FoundSecret } from '../../src/workflows/bootstrap/find.ts';
 import type { BootstrapSecret } from '../../src/workflows/bootstrap/secret.ts';
@@ -57,11 +59,26 @@ export function replaceFile(
 
 export function undoFile(
   context: CommandContext,
-  { secret }: FoundSecret,
+  { secret, namesakes }: FoundSecret,
   args: Common,
 ): Promise<CommandReply> {
+  if (namesakes.length > 0) throw whichToUndo(secret, namesakes);
   assertNoOtherFlags(secret, args);
   return commandPart(context, 'undoFileReplacement')(context, secret, args.reason);
+}
+
+/** An undo of a file has no preview, and names no key that would show which secret is meant. */
+function whichToUndo({ name, path, view }: BootstrapSecret, namesakes: readonly string[]): Error {
+  const file = path === undefined ? [] : [qualifiedName({ cluster: view.focus, name: path })];
+  const candidates = [...file, ...namesakes];
+  return errorBeforeChange({
+    code: 'ambiguous-secret',
+    activity: `undoing the change to ${name}`,
+    problem: `that name fits both a SOPS file and ${listUpTo(namesakes, 5)} from Vault`,
+    next: `Specify one of: ${candidates.slice(0, 5).join(', ')}.`,
+    candidates,
+    argument: 'target',
+  });
 }
 
 /** The other flags only apply to values in Vault. */

@@ -16,6 +16,8 @@ const rules = (...keys) => `creation_rules:\n  - age: ${keys.map(({ recipient })
 const page = await readFile(new URL('../../docs/runbooks/age-key.md', import.meta.url), 'utf8');
 const blocks = [...page.matchAll(/^```sh\n(.*?)^```/gms)].map(([, code]) => code);
 
+const inlineCommand = (start: string) => new RegExp(`\`(${RegExp.escape(start)}[^\`\n]*)\``).exec(page)[1];
+
 const inCluster = String.raw`kubectl get secret sops-age -o 'jsonpath={.data.age\.agekey}'`;
 
 /** `layout` returns the rules files, and the keys that open Flux's files. */
@@ -106,6 +108,23 @@ test('a file with several key groups stops every step', async () => {
   expect(steps[0].text).toContain('split.env');
   for (const { text } of steps) expect(text).not.toContain('Done');
   expect(await run('git rev-parse HEAD; git status --porcelain')).toBe(before);
+
+  // The page's way out.
+  const output = await run(`set -e; ${blocks[0]}
+    age-keygen -o "$KEYS/new.key"; sed -i "s/${old.recipient}/$(age-keygen -y "$KEYS/new.key")/" ~/groups.yaml
+    export SOPS_AGE_KEY='${other.identity}' SOPS_AGE_KEY_FILE="$KEYS/old.key"
+    sops --config ~/groups.yaml updatekeys -y split.env
+    ${inlineCommand('(umask')}
+    sops rotate -i split.env; sops decrypt split.env`);
+  expect(output).toContain('A=b');
+});
+
+test('a key that isn’t in a SOPS file stays until the base branch has no file for it', async () => {
+  const { run } = await openRepository(rootRules);
+  const check = `${inlineCommand('begin 7')} || echo Stopped`;
+  const [settings, one, two, , , , six] = blocks;
+  const output = await run(`${settings}${one}${two}${six}${check}; git push -q origin main; ${check}`);
+  expect(output).toMatch(/Stopped\nDone\n$/);
 });
 
 test('Flux keeps the old key if a file can’t be re-encrypted', async () => {

@@ -20,12 +20,12 @@ async function withMerge(path: string, shape: string) {
   );
   const merge = async (token: string) => (await run(`cd ~/other; ${commitValue(token)}`)).trim();
   const merged = { object: { path }, commit: await merge('fresh'), baseBranch: 'main' };
-  const command = applyByHandLines(merged, shape)
-    .flat()
-    .find((each) => each.shell);
+  const lines = applyByHandLines(merged, shape);
+  const command = lines.flat().find((each) => each.shell);
   return {
     run,
     merge,
+    lines,
     follow: (shell = 'bash') =>
       run(`talhelper() { echo "ran $1"; }; cd sub; ${renderShellCommand(command)}; echo "exit $?"`, shell),
     applied: async () =>
@@ -53,8 +53,9 @@ test('nothing is applied after a later change, and the shell stays open', async 
 });
 
 test('talhelper only runs once the clone has the merged file', async () => {
-  const { run, follow } = await withMerge('talos/talsecret.sops.yaml', 'other');
+  const { run, follow, lines } = await withMerge('talos/talsecret.sops.yaml', 'other');
   expect(await follow()).not.toContain('ran genconfig');
   await run('git pull -q origin main');
   expect(await follow()).toContain('ran genconfig');
+  expect(lines.at(-1)).toMatch(/only prints a talosctl command.*Run those/);
 });

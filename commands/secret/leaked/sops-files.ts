@@ -5,7 +5,7 @@ import type { Card } from '../../../src/core/cards/card.ts';
 import { commandExample } from '../../../src/core/cards/message.ts';
 import { errorBeforeChange } from '../../../src/core/errors.ts';
 import { ageKeyRunbook, isAgeRecipient } from '../../../src/core/formats/sops/summary.ts';
-import { count, listKeys, listUpTo, nameOrCount } from '../../../src/core/text.ts';
+import { count, listKeys, listUpTo } from '../../../src/core/text.ts';
 import type { CommandContext } from '../../../src/interfaces/dispatcher/command.ts';
 import type { LeakedObject } from '../../../src/keys/leaks/leaked-objects.ts';
 import { type BootstrapCatalog, readCatalog } from '../../../src/workflows/bootstrap/catalog.ts';
@@ -15,6 +15,7 @@ import { findRemains, pathsOfLeaks, type Remains } from '../../../src/workflows/
 import { mayBeOfFile } from '../../../src/workflows/bootstrap/past-leaks.ts';
 import { isFromGit, mayAccess } from '../../../src/workflows/bootstrap/secret.ts';
 import { describeUnreadFiles } from '../../../src/workflows/bootstrap/unread.ts';
+import { maySeeFile } from '../../../src/workflows/bootstrap/visible-files.ts';
 import type { BatchPlan } from '../../../src/workflows/rotation/batch/state.ts';
 import { nameLeakedObject } from '../../../src/workflows/todo/leaked-objects.ts';
 
@@ -62,12 +63,19 @@ export async function checkReplacedFiles(
   const comparable = leaks.filter(mayBeOfFile);
   if (comparable.length === 0 || context.gitHost === undefined) return [];
   const catalog = await readCatalog(context, undefined, pathsOfLeaks(comparable));
+  const nameFiles: FileNamer = (paths) => {
+    const visible = paths.filter((path) => maySeeFile(context, catalog, path));
+    const hidden = paths.length - visible.length;
+    return [listUpTo(visible, 10), hidden > 0 ? `${count(hidden, 'file')} that you may not see` : '']
+      .filter((part) => part !== '')
+      .join(', and ');
+  };
   return comparable.flatMap((leak) => {
     const remains = findRemains(catalog, leak);
-    if (remains?.isUnreplaced) throw unreplaced(leak, remains);
+    if (remains?.isUnreplaced) throw unreplaced(leak, remains, nameFiles);
     assertComparable(context, catalog, leak, remains);
     if (leak.kind === 'age-key')
-      return [...unseenRemark(catalog, leak), ...unlocatedRemark(context, catalog)];
+      return [...unseenRemark(catalog, leak, nameFiles), ...unlocatedRemark(context, catalog)];
     return remains.names.length === 0
       ? []
       : `These keys in ${leak.target} haven’t changed since the report: ${listKeys(remains.names)}.`;
@@ -100,10 +108,16 @@ function assertComparable(
     );
 }
 
-function unseenRemark({ listing }: BootstrapCatalog, leak: LeakedObject): readonly string[] {
+type FileNamer = (paths: readonly string[]) => string;
+
+function unseenRemark(
+  { listing }: BootstrapCatalog,
+  leak: LeakedObject,
+  nameFiles: FileNamer,
+): readonly string[] {
   const progress = (listing && progressOfLeak(listing, leak)) ?? [];
   const paths = progress.filter(({ state }) => state === 'unreplaced').map(({ path }) => path);
-  return paths.length === 0 ? [] : [`Chatelaine hasn’t seen every value replaced in ${listUpTo(paths, 10)}.`];
+  return paths.length === 0 ? [] : [`Chatelaine hasn’t seen every value replaced in ${nameFiles(paths)}.`];
 }
 
 /** A generator or a remote base can apply a SOPS file that the catalog doesn't have. */
@@ -119,10 +133,11 @@ function unlocatedRemark(context: CommandContext, { secrets }: BootstrapCatalog)
 function describeRemains(
   leak: LeakedObject,
   { names, cause }: Remains,
+  nameFiles: FileNamer,
 ): readonly [problem: string, step: string] {
   const { kind, target } = leak;
   if (kind === 'age-key')
-    return [`${nameLeakedObject(leak)} still opens ${nameOrCount(names, 'file')}`, `Finish ${ageKeyRunbook}`];
+    return [`${nameLeakedObject(leak)} still opens ${nameFiles(names)}`, `Finish ${ageKeyRunbook}`];
   if (cause === 'plain')
     return [
       `${target} still has ${listKeys(names)} in plaintext`,
@@ -136,9 +151,9 @@ function describeRemains(
   ];
 }
 
-function unreplaced(leak: LeakedObject, remains: Remains): Error {
+function unreplaced(leak: LeakedObject, remains: Remains, nameFiles: FileNamer): Error {
   const { target } = leak;
-  const [problem, step] = describeRemains(leak, remains);
+  const [problem, step] = describeRemains(leak, remains, nameFiles);
   return errorBeforeChange({
     code: 'bad-argument',
     activity: `closing the leak in ${target}`,

@@ -1,7 +1,7 @@
 /** Lists the names by which people call a secret, and the order in which those count. */
 
 import { formatPlainName, locate, noFocus } from '../../core/names/locate.ts';
-import { lowerCase, type ObjectName, type VaultPath } from '../../core/names/names.ts';
+import { lowerCase, type VaultPath } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import type { Workload } from '../../core/ports/workloads.ts';
 
@@ -17,7 +17,7 @@ export interface Nameable {
 interface Name {
   readonly text: string;
   readonly path?: VaultPath;
-  readonly workload?: ObjectName;
+  readonly workload?: Workload;
 }
 
 function ofPaths(prefix: (mount: string) => string) {

@@ -11,7 +11,7 @@ import type { CommandContext } from '../../interfaces/dispatcher/command.ts';
 import type { LeakedObject } from '../../keys/leaks/leaked-objects.ts';
 import { type BootstrapCatalog, describeGap } from '../../workflows/bootstrap/catalog.ts';
 import type { FoundSecret } from '../../workflows/bootstrap/find.ts';
-import { type LeakWithProgress, progressOfLeak } from '../../workflows/bootstrap/leak-progress.ts';
+import { progressOfLeak, withVisibleFiles } from '../../workflows/bootstrap/leak-progress.ts';
 import { openedFileLines } from '../../workflows/bootstrap/leak-wording.ts';
 import { type BootstrapSecret, mayAccess, usersOf } from '../../workflows/bootstrap/secret.ts';
 import {
@@ -41,7 +41,7 @@ export async function showBootstrapSecret(
     state: leaks.length + gaps.length > 0 || secret.problem !== undefined ? 'warning' : 'info',
     title: titleOf(secret, leaks.length > 0),
     ...joinSections(
-      { lines: leaks.flatMap((leak) => leakLines(catalog, secret, leak)) },
+      { lines: leaks.flatMap((leak) => leakLines(context, catalog, secret, leak)) },
       describe(context, secret),
       { lines: [...readers, ...gaps] },
       pullRequestSection(pullRequests),
@@ -85,14 +85,16 @@ function titleOf({ name, path, problem, isAgeKey }: BootstrapSecret, isLeaked: b
 }
 
 function leakLines(
-  { listing }: BootstrapCatalog,
+  context: CommandContext,
+  catalog: BootstrapCatalog,
   secret: BootstrapSecret,
   leak: LeakedObject,
 ): readonly Text[] {
   // Its record names files in other namespaces.
   if (!isOwn(leak, secret))
     return [`An age key that opens this file, or an earlier version, has leaked. Follow ${ageKeyRunbook}.`];
-  const described: LeakWithProgress = { ...leak, progress: listing && progressOfLeak(listing, leak) };
+  const progress = catalog.listing && progressOfLeak(catalog.listing, leak);
+  const described = withVisibleFiles(context, catalog, { ...leak, progress });
   return [describeLeakedObject(described), ...openedFileLines(described)];
 }
 

@@ -36,17 +36,27 @@ export interface OtherKinds<Context, Args> {
 /** Continues after the command's handler has thrown `error`, and rethrows that unless it is about an unknown name. */
 export async function answerAboutOther<Context extends CatalogSource & RequestContext, Args extends object>(
   context: Context,
-  { name, forFile, forUnknown }: OtherKinds<Context, Args> & { readonly name: string },
+  {
+    name,
+    writes,
+    forFile,
+    forUnknown,
+  }: OtherKinds<Context, Args> & { readonly name: string; readonly writes: boolean },
   args: Args,
   error: unknown,
 ): Promise<CommandReply> {
   const typed = targetOf(args);
   if (typed === undefined || !(forFile || isAboutName(error))) throw error;
-  const search = { typed, keys: typedKeysOf(args), namesInVault: () => namesInVault(context, typed) };
+  const search: FileSearch = {
+    typed,
+    keys: typedKeysOf(args),
+    namesInVault: () => namesInVault(context, typed),
+    mustRuleOutFiles: () => writes && usesOtherSecret(context, typed),
+  };
   await assertNoCertificate(context, name, search, error);
   const found = await findInstead(context, search, error).catch((other: unknown) => ({ error: other }));
   if ('secret' in found && forFile) return forFile(context, found, args);
-  if ('secret' in found && isFromGit(found.secret)) throw fileRefusal(name, found.secret);
+  if ('secret' in found && isFromGit(found.secret)) throw fileRefusal(name, found);
   return (forUnknown ?? rethrow)(context, args, 'error' in found ? found.error : error);
 }
 
@@ -89,18 +99,38 @@ function typedKeysOf(args: object): readonly string[] {
   return 'properties' in args && Array.isArray(args.properties) ? args.properties.map(String) : [];
 }
 
-function namesInVault({ fleet, actor }: RequestContext, typed: string): readonly string[] {
-  const search = unlessRefused(() => searchName(loadedMountViews(fleet), actor, typed, everySpelling));
+function searchInVault(
+  { fleet, actor }: RequestContext,
+  typed: string,
+): ReturnType<typeof searchName> | undefined {
+  return unlessRefused(() => searchName(loadedMountViews(fleet), actor, typed, everySpelling));
+}
+
+/** Whether the word names a workload that also uses a Secret which no ExternalSecret owns. */
+function usesOtherSecret(context: RequestContext, typed: string): boolean {
+  return (searchInVault(context, typed)?.matches ?? []).some(({ workload, of: { view } }) => {
+    if (workload === undefined) return false;
+    const owners = view.secretSync.secretOwners(workload.namespace);
+    return view.workloads
+      .secretsNamedBy(workload)
+      .some((name) => owners.every(({ secret }) => secret !== name));
+  });
+}
+
+function namesInVault(context: RequestContext, typed: string): readonly string[] {
+  const search = searchInVault(context, typed);
   return search === undefined ? [] : readingsIn(search, 'secret').map(({ name }) => name);
 }
 
-function fileRefusal(command: string, secret: BootstrapSecret): Error {
+function fileRefusal(command: string, { secret, namesakes }: FoundSecret): Error {
   const { name } = secret;
+  const instead =
+    namesakes.length === 0 ? '' : ` If you meant a secret from Vault, specify ${listUpTo(namesakes, 5)}.`;
   return errorBeforeChange({
     code: 'bad-argument',
     activity: `running /${command}`,
     problem: `${name} is stored in Git, and this command only works for secrets from Vault`,
-    next: say`${stepFor(command, secret)} For its file and its workloads, run ${suggest('secret status', { target: name })}.`,
+    next: say`${stepFor(command, secret)} For its file and its workloads, run ${suggest('secret status', { target: name })}.${instead}`,
   });
 }
 

@@ -13,6 +13,7 @@ import { formatPlainName, locateName, noFocus } from '../../core/names/locate.ts
 import { formatObjectName } from '../../core/names/names.ts';
 import { runsPods } from '../../core/ports/workloads.ts';
 import { quote } from '../../core/sanitize.ts';
+import { listUpTo } from '../../core/text.ts';
 import type { RequestContext } from '../../engine/operation.ts';
 import { type BootstrapCatalog, type CatalogSource, describeGap, readCatalog } from './catalog.ts';
 import { encryptedSuffix } from './files.ts';
@@ -50,6 +51,8 @@ function visibleSecretsNamed(
 export interface FoundSecret {
   readonly secret: BootstrapSecret;
   readonly catalog: BootstrapCatalog;
+  /** The secrets from Vault that the typed name also fits, for example because a workload has that name too. */
+  readonly namesakes: readonly string[];
 }
 
 export interface FileSearch {
@@ -57,6 +60,8 @@ export interface FileSearch {
   readonly keys: readonly string[];
   /** The secrets from Vault that the word could mean, as the name of a workload. */
   namesInVault(): readonly string[];
+  /** Whether a change must ask while the files are unknown, because such a workload has a Secret that may be in one. */
+  mustRuleOutFiles(): boolean;
 }
 
 /**
@@ -75,11 +80,14 @@ export async function findInstead(
   const named = visible.some(isFromGit) ? visible.filter(isFromGit) : visible;
   const [secret, ...others] = named.length > 0 ? named : secretsOfWorkload(context, catalog, search);
   if (secret !== undefined) {
-    const rivals = [...others.map(({ name }) => name), ...(named.length > 0 ? [] : search.namesInVault())];
-    if (rivals.length === 0) return { secret, catalog };
+    const namesakes = search.namesInVault();
+    const rivals = [...others.map(({ name }) => name), ...(named.length > 0 ? [] : namesakes)];
+    if (rivals.length === 0) return { secret, catalog, namesakes };
     throw ambiguous(typed, [secret.name, ...rivals], named.length > 0);
   }
-  const gap = catalog.gaps.find(({ isLasting }) => !isLasting) ?? unreadGap(context, catalog);
+  const outage = catalog.gaps.find(({ isLasting }) => !isLasting);
+  if (outage !== undefined && search.mustRuleOutFiles()) throw mayMeanFile(search, describeGap(outage));
+  const gap = outage ?? unreadGap(context, catalog);
   throw withGap(error, gap && describeGap(gap));
 }
 
@@ -124,6 +132,18 @@ function isExternalSecret({ secrets }: Pick<RequestContext, 'secrets'>, typed: s
     if (!isKnownError(error)) throw error;
     return error.code === 'ambiguous-secret';
   }
+}
+
+function mayMeanFile({ typed, namesInVault }: FileSearch, gap: string): Error {
+  const candidates = namesInVault();
+  return errorBeforeChange({
+    code: 'ambiguous-secret',
+    activity: `looking for ${quote(typed)}`,
+    problem: 'that workload also uses a Secret that may come from a SOPS file',
+    next: `${gap} For a secret from Vault, specify ${listUpTo(candidates, 5)}.`,
+    candidates,
+    argument: 'target',
+  });
 }
 
 function ambiguous(typed: string, candidates: readonly string[], isOwnName: boolean): Error {

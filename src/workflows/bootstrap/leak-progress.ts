@@ -8,9 +8,10 @@ import type { GitHost } from '../../core/ports/git-host.ts';
 import { uniqueBy } from '../../core/unique-by.ts';
 import type { LeakedObject } from '../../keys/leaks/leaked-objects.ts';
 import { isAgeKeyName } from './age-key.ts';
-import type { CatalogSource } from './catalog.ts';
+import type { BootstrapCatalog, CatalogSource } from './catalog.ts';
 import type { FileListing, RepositoryFile } from './files.ts';
 import { findRemains, pathsOfLeaks, type Remains } from './leaks.ts';
+import { maySeeFile, type Viewer } from './visible-files.ts';
 
 export interface FileProgress {
   readonly path: string;
@@ -24,6 +25,8 @@ export interface FileProgress {
 export interface LeakWithProgress extends LeakedObject {
   /** For its own file, or for each file that an age key has opened. Absent if the files weren't read. */
   readonly progress?: readonly FileProgress[] | undefined;
+  /** The number of files that were left out, because the viewer may not see them. */
+  readonly hiddenFiles?: number;
 }
 
 export interface FileSource extends Pick<CatalogSource, 'gitops'> {
@@ -64,6 +67,23 @@ export function progressOfLeak(
   return path === undefined
     ? undefined
     : [{ path, state: stateOfOwn(remains, fileAt(path)), keys: remains.names }];
+}
+
+/** An age key opens the files of other namespaces too. */
+export function withVisibleFiles(
+  viewer: Viewer,
+  catalog: Pick<BootstrapCatalog, 'secrets'>,
+  leak: LeakWithProgress,
+): LeakWithProgress {
+  const { kind, opens = [], progress } = leak;
+  if (kind !== 'age-key') return leak;
+  const isVisible = (path: string): boolean => maySeeFile(viewer, catalog, path);
+  return {
+    ...leak,
+    opens: opens.filter(isVisible),
+    progress: progress?.filter(({ path }) => isVisible(path)),
+    hiddenFiles: (progress?.map(({ path }) => path) ?? opens).filter((path) => !isVisible(path)).length,
+  };
 }
 
 function stateOfOwn(

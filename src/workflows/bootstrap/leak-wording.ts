@@ -5,7 +5,7 @@ import type { Inline, Text } from '../../core/cards/card.ts';
 import { ageKeyRunbook } from '../../core/formats/sops/summary.ts';
 import { locateName, noFocus, qualifiedName } from '../../core/names/locate.ts';
 import { KeyName } from '../../core/names/names.ts';
-import { listKeys, listUpTo } from '../../core/text.ts';
+import { count, listKeys, listUpTo } from '../../core/text.ts';
 import type { FileProgress, LeakWithProgress } from './leak-progress.ts';
 
 const [maxWorkloads, maxKeys, maxFiles] = [5, 10, 25];
@@ -59,7 +59,7 @@ export function describeLeakedFile(leak: LeakWithProgress): Text {
 }
 
 export function describeLeakedAgeKey(leak: LeakWithProgress): Text {
-  const { target, file, role, opens = [], progress } = leak;
+  const { target, file, role, opens = [], progress, hiddenFiles } = leak;
   const where = file === undefined || target.endsWith(file) ? '' : ` (${file})`;
   const start = `Replace the age key ${target}${where} after a leak`;
   if (role === undefined)
@@ -67,14 +67,19 @@ export function describeLeakedAgeKey(leak: LeakWithProgress): Text {
   const others = [' For files with other names, run ', { code: `git grep -lF ${role}` }, '.'];
   if (progress === undefined)
     return [
-      `${start}: follow ${ageKeyRunbook}. Then replace the values in every file that it opens: ${listUpTo(opens, maxFiles) || 'none was found'}.`,
+      `${start}: follow ${ageKeyRunbook}. Then replace the values in every file that it opens: ${listUpTo(opens, maxFiles) || (hiddenFiles ? 'see below' : 'none was found')}.`,
       ...others,
     ];
   return [`${start}, and every value that it opens: follow ${ageKeyRunbook}.`, ...others];
 }
 
 /** One line for each file that a leaked age key has opened, the open ones first. Empty for any other leak. */
-export function openedFileLines({ kind, target, progress = [] }: LeakWithProgress): readonly Text[] {
+export function openedFileLines({
+  kind,
+  target,
+  progress = [],
+  hiddenFiles,
+}: LeakWithProgress): readonly Text[] {
   if (kind !== 'age-key') return [];
   const isDone = ({ state }: FileProgress): number => Number(state === 'replaced' || state === 'removed');
   const lines = progress
@@ -83,6 +88,7 @@ export function openedFileLines({ kind, target, progress = [] }: LeakWithProgres
   return [
     ...lines.slice(0, maxFiles),
     ...(lines.length > maxFiles ? [`… and ${lines.length - maxFiles} more files.`] : []),
+    ...(hiddenFiles ? [`– ${count(hiddenFiles, 'file')} that you may not see.`] : []),
   ];
 }
 

@@ -1,12 +1,9 @@
 /** Names the SOPS files that weren't read in full. Any of them may have any value, for any recipient. */
 
-import { everyNamespace } from '../../core/names/names.ts';
-import { clusterViews } from '../../core/ports/fleet.ts';
 import { count, listUpTo } from '../../core/text.ts';
-import type { BootstrapCatalog, CatalogGap, CatalogSource } from './catalog.ts';
+import type { BootstrapCatalog, CatalogGap } from './catalog.ts';
 import { mayBeEncrypted } from './files.ts';
-
-type Viewer = Pick<CatalogSource, 'fleet' | 'actor'>;
+import { maySeeUnplacedFiles, type Viewer } from './visible-files.ts';
 
 export function unreadFiles({ listing }: Pick<BootstrapCatalog, 'listing'>): readonly string[] {
   return (listing?.files ?? [])
@@ -15,10 +12,8 @@ export function unreadFiles({ listing }: Pick<BootstrapCatalog, 'listing'>): rea
 }
 
 /** Returns a clause. It only counts the files for an actor who may not see them. */
-export function describeUnreadFiles({ fleet, actor }: Viewer, paths: readonly string[]): string {
-  const maySee = clusterViews(fleet).some((view) =>
-    fleet.viewOf(view).permissions.allows(actor, 'read', { namespace: everyNamespace }),
-  );
+export function describeUnreadFiles(viewer: Viewer, paths: readonly string[]): string {
+  const maySee = maySeeUnplacedFiles(viewer);
   return `Chatelaine can’t read ${maySee ? listUpTo(paths, 5) : count(paths.length, 'damaged SOPS file')}`;
 }
 

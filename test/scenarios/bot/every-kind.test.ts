@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { commands } from '../../../commands/index.ts';
 import { ask } from './ask.ts';
-import { addApp, said, startWorld, waitFor } from './sops-world.ts';
+import { addApp, appFile, said, startWorld, waitFor } from './sops-world.ts';
 
 /* Runs every command that takes a name on each kind of secret. Each works, or refuses with a step that works. */
 
@@ -87,24 +87,31 @@ test('a file’s own name means the file to every command, and a workload’s na
   const deployment = kubernetes.object('Deployment', 'media', 'tunnel');
   const { template } = deployment.spec;
   const fromVault = kubernetes.object('ExternalSecret', 'media', 'sonarr').spec.target?.name ?? 'sonarr';
-  const envFrom = ['tunnel', fromVault].map((name) => ({ secretRef: { name } }));
-  const spec = {
-    ...deployment.spec,
-    template: { ...template, spec: { containers: [{ ...template.spec.containers[0], envFrom }] } },
+  const specWith = (secrets) => {
+    const envFrom = secrets.map((name) => ({ secretRef: { name } }));
+    const containers = [{ ...template.spec.containers[0], envFrom }];
+    return { ...deployment.spec, template: { ...template, spec: { containers } } };
   };
-  for (const name of ['tunnel', 'edge'])
+  for (const name of ['plain', 'tunnel', 'edge'])
     kubernetes.put({
       apiVersion: 'apps/v1',
       kind: 'Deployment',
       metadata: { namespace: 'media', name },
-      spec,
+      spec: specWith(name === 'plain' ? [fromVault] : ['tunnel', fromVault]),
     });
   await waitFor(() => kubernetes.object('Deployment', 'media', 'edge').status?.readyReplicas, 'the pod');
   for (const command of ['status', 'uses', 'history', 'sync', 'undo', 'rotate']) {
-    expect(await said(world, `${command} media/tunnel`), command).not.toContain('sonarr');
+    const answer = await said(world, `${command} media/tunnel`);
+    expect(answer.includes('sonarr'), command).toBe(['history', 'sync', 'undo'].includes(command));
     expect(await said(world, `${command} media/edge`), command).toContain('media/tunnel, media/sonarr');
   }
   expect(await said(world, 'uses media/edge SONARR_API_KEY')).toContain('media/sonarr');
+  expect(await said(world, 'undo media/tunnel')).toContain(`Specify one of: ${appFile}, media/sonarr`);
+  expect(await said(world, `undo ${appFile}`)).toContain('has no record of one');
   world.gitHost.faults.down = true;
+  const rotate = (name) => said(world, `rotate media/${name} SONARR_API_KEY --dry-run`);
+  expect(await rotate('edge')).toMatch(/may come from a SOPS file[^]*specify media\/sonarr/);
+  for (const name of ['sonarr', 'plain']) expect(await rotate(name), name).not.toMatch(refused);
+  expect(await said(world, 'history media/edge')).not.toMatch(refused);
   expect(await said(world, 'history media/sonarr')).not.toContain('SOPS');
 });

@@ -78,6 +78,19 @@ describe('a setting that may keep or override the value is named', () => {
     expect(text).toContain('kubectl apply');
   });
 
+  test('in a revision that Flux applies after the merge', async () => {
+    const world = await withApp();
+    await said(world, 'rotate media/tunnel --kind hex');
+    world.kubernetes.setBehavior('media/tunnel', { pullMs: Infinity });
+    await merge(world);
+    await message(world, /applied, now checking its workloads/);
+    await changeUnit(world, { ignore: [{ paths: ['/data'] }] });
+    world.kubernetes.setBehavior('media/tunnel', {});
+    const { state, text } = await result(world);
+    expect(state).toBe('warning');
+    expect(text).toContain('Since the merge, spec.ignore in Flux Kustomization media/jellyseerr may keep');
+  });
+
   test('in a kustomization file', async () => {
     const world = await withApp();
     const list = `${folder}/kustomization.yaml`;

@@ -273,6 +273,22 @@ describe('a leak', () => {
     );
   });
 
+  test('of an age key only counts the files that the viewer may not see', async () => {
+    const world = await startWorld();
+    await addApp(world);
+    const path = 'bootstrap/backup.sops.yaml';
+    const key = secret('backup', { 'a.agekey': 'x' }, { namespace: 'media' });
+    await push(world, { [path]: await encrypted(world, path, key), 'broken.sops.yaml': 'a: ENC[' });
+    await said(world, `leaked media/backup ${recipient} --confirm`);
+    expect(await said(world, 'todo')).toMatch(/broken\.sops\.yaml/);
+    for (const line of ['todo', 'status media/backup', 'leaked media/backup --replaced']) {
+      const text = await said(world, line, people.requester);
+      expect(text, line).toContain(appFile);
+      expect(text, line).toMatch(/\d files that you may not see/);
+      expect(text, line).not.toMatch(/deploy-key|broken|cert-manager/);
+    }
+  });
+
   test('of the age key asks for its recipient if several may be it', async () => {
     const world = await startWorld();
     const path = 'bootstrap/sops-age.sops.yaml';

@@ -5,11 +5,12 @@ import type { Call } from '../../../core/async/call.ts';
 import { attempt } from '../../../core/async/interruption.ts';
 import { errorBeforeChange } from '../../../core/errors.ts';
 import { type CommitId, formatObjectName } from '../../../core/names/names.ts';
-import type { OperationWatch, WatchContext } from '../../../engine/operation.ts';
+import type { OperationWatch, StepContext, WatchContext } from '../../../engine/operation.ts';
 import { unverifiedStep } from '../../../workflows/proposals/proposal.ts';
 import { requireGitHost } from '../../../workflows/proposals/services.ts';
-import { readFileAt } from './compare.ts';
+import { isWhole, readFileAt } from './compare.ts';
 import { recordFailure } from './failures.ts';
+import { findRoute } from './route.ts';
 import type { ReplaceState } from './state.ts';
 
 type Reader = Pick<WatchContext<ReplaceState>, 'state' | 'deployer' | 'gitHost'>;
@@ -47,6 +48,24 @@ export async function findSuperseded(
     checked.add(at);
   }
   return undefined;
+}
+
+/** Flux may have skipped the merge commit, and applied a later one with other settings. Returns the change to the state. */
+export async function findLateOverride(
+  context: StepContext<ReplaceState>,
+  call: Call,
+): Promise<Pick<ReplaceState, 'merged'>> {
+  const { object, merged } = context.state;
+  if (merged === undefined) return {};
+  const keys = merged.secrets.flatMap((each) => each.keys);
+  for (const commit of await appliedCommits(context, call)) {
+    const file = await readFileAt(requireGitHost(context), object.path, commit, call);
+    if (!isWhole(file)) continue;
+    const { manual, source } = await findRoute(context, { path: object.path, commit, file, keys }, call);
+    if (manual === 'skipped' || manual === 'kept' || manual === 'patched')
+      return { merged: { ...merged, lateOverride: { source } } };
+  }
+  return {};
 }
 
 async function appliedCommits(

@@ -100,7 +100,13 @@ function liveStep(state: ReplaceState, { phase }: OperationStatus): StepProgress
     : { state: 'unverifiable', text: 'the applied file may not have a new, safe value for every key' };
 }
 
-function doubtsOf({ unchanged, isUncompared, isExposed, restoresLeak }: MergedFile): readonly string[] {
+function doubtsOf({
+  unchanged,
+  isUncompared,
+  isExposed,
+  restoresLeak,
+  lateOverride,
+}: MergedFile): readonly string[] {
   return [
     ...(unchanged.length > 0 ? [`The merge has no new value for ${listKeys(unchanged)}.`] : []),
     ...(isUncompared
@@ -108,6 +114,11 @@ function doubtsOf({ unchanged, isUncompared, isExposed, restoresLeak }: MergedFi
       : []),
     ...(isExposed ? [exposureWarnings['leaked-key']] : []),
     ...(restoresLeak ? ['The restored value may be one that was reported as leaked. Replace it.'] : []),
+    ...(lateOverride
+      ? [
+          `Since the merge, ${lateOverride.source ?? 'an annotation'} may keep or override the value. Check that the Secret has the new one.`,
+        ]
+      : []),
   ];
 }
 

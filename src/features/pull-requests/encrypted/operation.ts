@@ -15,7 +15,7 @@ import type { ProposalServices } from '../../../workflows/proposals/services.ts'
 import { deployCommit } from '../apply/deploy-commit.ts';
 import { verifyInOtherClusters } from '../apply/live/other-clusters.ts';
 import { wasWithdrawn } from '../apply/withdrawal.ts';
-import { findSuperseded, isSuperseded, replacementWatch } from './applied-revision.ts';
+import { findLateOverride, findSuperseded, isSuperseded, replacementWatch } from './applied-revision.ts';
 import { consumersOf, readBaselines, withEarlierBaselines } from './baselines.ts';
 import { replaceCard } from './cards.ts';
 import { readMergedFile } from './compare.ts';
@@ -97,7 +97,11 @@ async function restart(context: ReplaceContext): Promise<void> {
   }
   await restartConsumers(context);
   const call = context.within(context.state.applyMs, 'revision');
-  const conclude = async () => (await findSuperseded(context, call)) ?? recordFailure(context, call);
+  const conclude = async () =>
+    (await findSuperseded(context, call)) ?? {
+      ...(await findLateOverride(context, call)),
+      ...(await recordFailure(context, call)),
+    };
   const ending = await retryWhileUnavailable(context.clock, call, conclude);
   if (Object.keys(ending).length > 0) await context.save(ending);
 }

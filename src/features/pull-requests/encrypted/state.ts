@@ -34,6 +34,8 @@ const MergedFile = z.strictObject({
   manual: HandoverCause.optional(),
   /** Names the unit or the setting behind `manual`. */
   source: z.string().optional(),
+  /** Set if the applied revision has got a setting since the merge that may keep or override the value. */
+  lateOverride: z.strictObject({ source: z.string().optional() }).optional(),
   /** What uses its Secrets, for the steps that are left to a person. */
   users: z.array(
     z.strictObject({ kind: z.enum(workloadKinds), namespace: QualifiedNamespace, name: ResourceName }),

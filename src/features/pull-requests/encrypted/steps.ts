@@ -76,6 +76,7 @@ function toolLines(path: string, check: ShellCommand): readonly Text[] {
           'To apply it to the nodes, update your clone, and run this in the directory of talconfig.yaml. It stops unless you have the merged file: ',
           shell`${check} && talhelper genconfig && talhelper gencommand apply`,
         ],
+        'That only prints a talosctl command for each node. Run those to apply it.',
       ]
     : [
         ['Update your clone. This fails unless you have the merged file: ', check],

@@ -11,7 +11,7 @@ spec:
   route:
     matchers:
       - { name: job, matchType: '=', value: chatelaine }
-    groupBy: [alertname, incident, step]
+    groupBy: [alertname, incident, step, scope]
     groupWait: 1s
     groupInterval: 35s
     receiver: chatelaine-warnings

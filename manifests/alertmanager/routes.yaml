@@ -4,7 +4,7 @@ route:
   routes:
     - matchers: ['job = chatelaine']
       # In a group that already fires, a seal would wait for group_interval.
-      group_by: [alertname, incident, step]
+      group_by: [alertname, incident, step, scope]
       group_wait: 1s
       # A second replica waits 15 seconds, and a third 30. With a shorter interval, they ring again after the recovery.
       group_interval: 35s

@@ -28,11 +28,14 @@ export interface ApiServerOutage {
   readonly isLeaderless: boolean;
 }
 
-/** A leader that stopped without giving up its Lease, before this pod first read it. */
+/** A leader that stopped without giving up its Lease. */
 export interface Predecessor {
   readonly owner: string;
-  /** The `ApiServerOutage.id` that it had, if it lost the API server. */
-  readonly outageId: string;
+  /**
+   * The `ApiServerOutage.id` that it had, if it lost the API server. Undefined if this pod saw it alive, and so has
+   * the same ID for any outage that they shared.
+   */
+  readonly outageId: string | undefined;
   /** When it last renewed the Lease by its own clock, and when this pod took over, in milliseconds since 1970. */
   readonly renewedAt: number;
   readonly replacedAt: number;
@@ -184,10 +187,10 @@ export class Leadership {
 
   #notePredecessor(lease: Lease): void {
     const { owner, resourceVersion, renewTime } = lease;
-    if (owner === '' || resourceVersion !== this.#firstVersion) return;
     const replacedAt = this.#options.clock.now();
     const renewedAt = Math.min(Date.parse(renewTime) || replacedAt, replacedAt);
-    this.#predecessor = { owner, outageId: outageIdAfter(lease), renewedAt, replacedAt };
+    const outageId = resourceVersion === this.#firstVersion ? outageIdAfter(lease) : undefined;
+    this.#predecessor = owner === '' ? undefined : { owner, outageId, renewedAt, replacedAt };
   }
 
   /** A leader that has given up in the meantime takes the Lease again, which counts as a transition. */

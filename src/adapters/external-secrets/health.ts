@@ -1,7 +1,7 @@
 /** Decides from the caches whether External Secrets does its work. */
 
 import type { Clock } from '../../core/clock.ts';
-import type { ObjectName, PlainObjectName } from '../../core/names/names.ts';
+import { Namespace, type ObjectName, type PlainObjectName, ResourceName } from '../../core/names/names.ts';
 import type { SyncedSecret } from '../../core/ports/secret-sync.ts';
 import {
   type SyncHealth,
@@ -38,6 +38,16 @@ const backlogMs = 15 * 60_000;
 /** Only the leader keeps testing the webhook, so another pod's result must expire. */
 const webhookResultMs = 60_000;
 
+/** A stored problem needs a Deployment, also if the webhook's was deleted before this process started. No message names it. */
+const unseenWebhook: OperatorDeployment = {
+  part: 'webhook',
+  namespace: Namespace.parse('external-secrets'),
+  name: ResourceName.parse('external-secrets-webhook'),
+  desired: 0,
+  available: 0,
+  isDeleted: true,
+};
+
 interface Schedule {
   readonly refreshedAt: number;
   /** Infinite if a missing refresh would show nothing. */
@@ -54,7 +64,10 @@ export class OperatorHealth {
   #stop: { readonly at: number; readonly lastRefresh: number } | undefined;
   readonly #lastSeen = new Map<OperatorDeployment['part'], OperatorDeployment>();
   readonly #usualReplicas = new Map<string, number>();
-  #webhook = { isCallable: true, testedAt: Number.NEGATIVE_INFINITY };
+  /** `isCallable` is undefined until a dry run has had a clear result. */
+  #webhook: { readonly isCallable?: boolean | undefined; readonly testedAt: number } = {
+    testedAt: Number.NEGATIVE_INFINITY,
+  };
 
   constructor(sources: HealthSources) {
     this.#sources = sources;
@@ -82,6 +95,7 @@ export class OperatorHealth {
         expectsRefresh: Number.isFinite(firstDue),
         isBehind,
         hasController,
+        isWebhookInDoubt: secrets.length > 0 && this.#webhook.isCallable !== true,
         controllers: controllers.map((each) => ({ ...each, usualReplicas: this.#usualReplicasOf(each) })),
       },
     ];
@@ -113,16 +127,16 @@ export class OperatorHealth {
     return found.length > 0 ? found : [{ ...last, desired: 0, available: 0, isDeleted: true }];
   }
 
-  /** Implements `SecretSync.testWebhook`. It sends nothing unless the bot has seen a webhook Deployment. */
+  /** Implements `SecretSync.testWebhook`. If the bot has seen no webhook Deployment, it stops once a dry run has passed. */
   async testWebhook(
     maxAgeMs: number,
     test: (secret: ObjectName) => Promise<boolean | undefined>,
   ): Promise<void> {
     const { index, clock } = this.#sources;
     const { isCallable, testedAt } = this.#webhook;
-    if (isCallable && Math.abs(clock.now() - testedAt) < maxAgeMs) return;
+    if (isCallable !== false && Math.abs(clock.now() - testedAt) < maxAgeMs) return;
     const [secret] = index.sample(1);
-    if (secret === undefined || this.#deploymentsOf('webhook').length === 0) return;
+    if (secret === undefined || (isCallable && this.#deploymentsOf('webhook').length === 0)) return;
     this.#webhook = { isCallable: (await test(secret.name)) ?? isCallable, testedAt: clock.now() };
   }
 
@@ -132,9 +146,8 @@ export class OperatorHealth {
     const stopped = firstIfAllDown(wanted);
     if (stopped !== undefined) return { code: 'webhook-down', deployment: stopped };
     const { isCallable, testedAt } = this.#webhook;
-    const first = wanted[0] ?? webhooks[0];
-    if (first === undefined || isCallable || this.#sources.clock.now() - testedAt > webhookResultMs)
-      return undefined;
+    const first = wanted[0] ?? webhooks[0] ?? unseenWebhook;
+    if (isCallable !== false || this.#sources.clock.now() - testedAt > webhookResultMs) return undefined;
     return { code: wanted.length > 0 ? 'webhook-failing' : 'webhook-down', deployment: nameOf(first) };
   }
 

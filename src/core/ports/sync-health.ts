@@ -89,6 +89,8 @@ export interface SyncHealth {
   readonly isBehind: boolean;
   /** Whether the bot sees an available pod of the controller. */
   readonly hasController: boolean;
+  /** Whether no dry run has passed since this process started, or since one failed. */
+  readonly isWebhookInDoubt?: boolean;
   /** The Deployments of the controller. */
   readonly controllers?: readonly {
     readonly namespace: Namespace;
@@ -192,6 +194,10 @@ export function syncAdvice(problem: SyncProblem): readonly Inline[] {
       `${stuck} Chatelaine can’t find its Deployment, so check that External Secrets is installed, and then its pods and their log.`,
     ];
   const { namespace, name, isScaledDown, isDeleted } = problem.deployment;
+  if (isDeleted && isAboutWebhook(problem))
+    return [
+      'The API server still calls it, but Chatelaine finds no Deployment for it. Reinstall External Secrets.',
+    ];
   if (isDeleted) return [`Its Deployment ${namespace}/${name} was deleted. Reinstall External Secrets.`];
   const deployment = shell`deployment/${name}${inClusterFlags(problem.cluster, namespace)}`;
   if (problem.code === 'overdue')

@@ -131,6 +131,11 @@ export function concernsOnlyBot(fault: Pick<VaultFault, 'cause'> | undefined): b
   return ['token-refused', 'policy-denied', 'rate-limited'].includes(fault?.cause ?? '');
 }
 
+/** Whether Vault refuses the bot, but may well serve others. */
+export function isLockout(fault: Pick<VaultFault, 'cause'> | undefined): boolean {
+  return isAccessFault(fault) || concernsOnlyBot(fault);
+}
+
 /** Replaces the advice about a refused login while the API server is down. */
 export const loginNeedsApiServerAdvice =
   'Vault needs the Kubernetes API server to check a login, and Chatelaine can’t use that server either. Repair it first: it gets an alert of its own.';

@@ -9,7 +9,7 @@ import { locateName, noFocus } from '../../core/names/locate.ts';
 import type { ClusterName } from '../../core/names/names.ts';
 import type { SyncFailure } from '../../core/ports/secret-sync.ts';
 import { isStopped, type SyncProblem, storeGroupOf } from '../../core/ports/sync-health.ts';
-import { concernsOnlyBot } from '../../core/ports/vault-health.ts';
+import { concernsOnlyBot, isLoginFault } from '../../core/ports/vault-health.ts';
 import type { IncidentRules } from '../../workflows/health/incident.ts';
 import { findOpenIncident, isResyncOutstanding, type SealState } from '../../workflows/health/seal-state.ts';
 import { clusterOfFailure, withQualifiedMembers, withUnreachableFailures } from './failure/clusters.ts';
@@ -71,7 +71,9 @@ function lacksLeader(state: SealState): boolean {
   return findOpenIncident(state)?.severity === 'emergency' || state.leaderlessSince !== undefined;
 }
 
+/** A resync waits for the comparison of Vault's data, which needs a token. */
 function isResyncing(state: SealState): boolean {
+  if (isLoginFault(state.fault)) return false;
   return findOpenIncident(state)?.resync !== undefined && isResyncOutstanding(state);
 }
 

@@ -21,8 +21,8 @@ interface SealStore {
 const longGapMs = 60_000;
 
 /**
- * Slack may have forgotten the name of a message. So after a long gap, the card is posted if no message was found. After a
- * short one, the bot only looks if it has found Vault down, and the all-clear of that incident covers the earlier alert.
+ * Slack may have forgotten the name of a message. So after a long time without any bot, the card is posted if no message was found.
+ * After a short gap, the bot only looks if it has found Vault down, and the all-clear of that incident covers the earlier alert.
  */
 export function endUnsavedAlerts(
   options: SharedMonitorOptions & Pick<Leading, 'predecessor'>,
@@ -41,8 +41,8 @@ export function endUnsavedAlerts(
       if (seals.some(({ store }) => store.inherited === undefined)) return;
       const isLong = last.replacedAt - last.renewedAt >= longGapMs;
       const names = seals.flatMap((each) => unsavedName(each, last, isLong) ?? []);
-      const lastName = messageName(apiServerRecord, last.outageId);
-      for (const name of isLong ? [...names, lastName] : names) {
+      const lastName = isLong && last.outageId ? messageName(apiServerRecord, last.outageId) : undefined;
+      for (const name of names.concat(lastName ?? [])) {
         if (wasFound.has(name)) continue;
         const orPost = name === lastName && !wasFound.values().some(Boolean);
         wasFound.set(name, await surface.replace(place, interruptionCard(last), call, { name, orPost }));

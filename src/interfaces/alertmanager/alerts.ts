@@ -61,7 +61,7 @@ function incidentLabel({ alertname, source, number }: IncidentReport, installati
 }
 
 /**
- * Each severity and step is an alert of its own, because a new text notifies nobody. The warning of an incident that has become
+ * Each severity, step and wider scope is an alert of its own, because a new text notifies nobody. The warning of an incident that has become
  * critical keeps firing. The critical alert ends once Vault serves again, or the next outage would notify nobody.
  */
 export function alertsWhileOpen(
@@ -69,7 +69,7 @@ export function alertsWhileOpen(
   firing: readonly Alert[],
   context: AlertContext,
 ): readonly Alert[] {
-  const { alertname, source, since, card, step } = report;
+  const { alertname, source, since, card, step, scope } = report;
   const severity = card.isLoud === true ? 'critical' : 'warning';
   const [installation] = context.installations;
   const own = {
@@ -78,9 +78,13 @@ export function alertsWhileOpen(
     incident: incidentLabel(report, installation),
     ...(source && { source }),
     ...(step && { step }),
+    ...(scope && { scope }),
   };
   const isNew = !firing.some(
-    ({ labels }) => labels['severity'] === severity && (step === undefined || labels['step'] === step),
+    ({ labels }) =>
+      labels['severity'] === severity &&
+      (step === undefined || labels['step'] === step) &&
+      (scope !== undefined || labels['scope'] === undefined),
   );
   const title = ['No longer critical, but not over: ', card.title].flat();
   return [...(isNew ? [newAlert(own, Date.parse(since), context)] : []), ...firing].map((alert) =>

@@ -139,7 +139,10 @@ export class AlertSender {
       ...notices.flatMap((each) => noticeAlerts(each, this.#sentNotices.get(each), firing, context)),
     ];
     if (alerts.length > 0) await this.#alertmanager.post(alerts, call);
-    this.#firing = alerts.filter(({ endsAt }) => endsAt > now);
+    // A notice is only posted once. Another pod's incident isn't kept, because a stale copy would look abandoned.
+    const posted = new Set(alerts.map(({ labels }) => labels['incident']));
+    const kept = firing.filter((each) => isNotice(each) && !posted.has(each.labels['incident']));
+    this.#firing = [...kept, ...alerts.filter(({ endsAt }) => endsAt > now)];
     for (const each of notices) this.#sentNotices.set(each, this.#sentNotices.get(each) ?? now);
     return reports;
   }

@@ -13,6 +13,8 @@ export interface IncidentReport {
   readonly card: Card;
   /** Names what a person has to do now. People are notified again when such a step comes up. */
   readonly step?: string | undefined;
+  /** Set while only the bot is known to be affected. People are notified again when the problem spreads. */
+  readonly scope?: 'bot' | undefined;
   /** Whether the problem is gone. The incident stays a while longer, in case it returns. */
   readonly isOver: boolean;
 }

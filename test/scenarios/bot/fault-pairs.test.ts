@@ -288,6 +288,21 @@ test.each([
   }),
 );
 
+test('reboot: the second pod ends the alert that the leader couldn’t store', () =>
+  inWatchedPlayground({ pods: 2 }, async (playground) => {
+    const night = new Night(playground);
+    await night.turn(apiServerDown, true);
+    await night.turn(vaultDown, true);
+    await passSeconds(10);
+    expect(playground.alerts()[0].state).toBe('failure');
+    await playground.killBots(1);
+    await night.turn(vaultDown, false);
+    await passSeconds(90);
+    await night.turn(apiServerDown, false);
+    await night.expectAllOver(2);
+    expect(playground.alerts().at(-1).text).toMatch(/can use the Kubernetes API server again/);
+  }));
+
 test('a secret without a value is no victim of a seal, and doesn’t hold up its all-clear', () =>
   inWatchedPlayground({ pods: 1, isMealieBroken: true }, async (playground) => {
     const { killBots, startBots, alerts, home } = playground;

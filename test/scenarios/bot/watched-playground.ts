@@ -32,8 +32,8 @@ export interface WatchedPlayground extends Scene {
   home(): Promise<readonly string[]>;
   /** The alerts in their current state, except those that the bot posted at its start. */
   alerts(): readonly Alert[];
-  /** Stops the pods, which get no chance to store anything, or to give up the leadership. */
-  killBots(): Promise<void>;
+  /** Stops the oldest pods, or all, which get no chance to store anything, or to give up the leadership. */
+  killBots(count?: number): Promise<void>;
   /** Doesn't wait until the pods are ready. */
   startBots(): Promise<void>;
   /** Makes External Secrets read these from Vault now, as it does at their refresh interval. */
@@ -94,11 +94,11 @@ export async function inWatchedPlayground(
   await play({
     ...scene,
     startBots,
-    async killBots() {
+    async killBots(count = pods) {
       const { faults } = world.kubernetes;
       const wasDown = faults.down;
       faults.down = true;
-      await Promise.all(bots.splice(0).map((bot) => bot.close()));
+      await Promise.all(bots.splice(0, count).map((bot) => bot.close()));
       faults.down = wasDown;
     },
     refresh(...names) {

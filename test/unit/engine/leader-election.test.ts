@@ -57,6 +57,23 @@ describe('a leader', () => {
     expect(second.role()).toBe('leader');
   });
 
+  test.each([
+    ['died before the other started', { owner: 'first', outageId: expect.any(String) }],
+    ['died while the other watched', { owner: 'first', outageId: undefined }],
+    ['stepped down', undefined],
+  ])('that %s is the predecessor %j', async (how, expected) => {
+    const { candidate } = election();
+    const [first, second] = [candidate('first'), candidate('second')];
+    await first.look();
+    if (how !== 'died before the other started') await second.look();
+    await (how === 'stepped down' ? first.leadership.stepDown(signal) : first.look());
+    await second.look();
+    second.pass(11);
+    await second.look();
+    expect(second.role()).toBe('leader');
+    expect(second.leadership.predecessor()).toEqual(expected && expect.objectContaining(expected));
+  });
+
   test('loses the leadership during a long pause', async () => {
     const { candidate, leases } = election();
     const [first, second] = [candidate('first'), candidate('second')];

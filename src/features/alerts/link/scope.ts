@@ -4,7 +4,9 @@ import { locate, noFocus } from '../../../core/names/locate.ts';
 import type { StoreName, SyncedSecret } from '../../../core/ports/secret-sync.ts';
 import type { BrokenLink } from './incidents.ts';
 
-export function affectsSecret(link: BrokenLink, secret: SyncedSecret): boolean {
+type Scope = Pick<BrokenLink, 'problem' | 'otherStores'>;
+
+export function affectsSecret(link: Scope, secret: SyncedSecret): boolean {
   const { kind, name } = secret.store;
   const { cluster } = locate(noFocus, secret);
   return affectsStore(link, {
@@ -15,11 +17,8 @@ export function affectsSecret(link: BrokenLink, secret: SyncedSecret): boolean {
   });
 }
 
-/** An alert about several SecretStores only names one, so it counts for all of its cluster. */
-export function affectsStore(
-  { problem, otherStores }: Pick<BrokenLink, 'problem' | 'otherStores'>,
-  store: StoreName,
-): boolean {
+/** An alert about several SecretStores only names one, so with `otherStores`, any in its cluster may be affected. */
+export function affectsStore({ problem, otherStores }: Scope, store: StoreName): boolean {
   if (problem.code === 'certificate-expiring') return false;
   if (problem.code === 'unwatched') return true;
   const { kind, name, namespace, cluster } = store;

@@ -54,7 +54,8 @@ function judgeLink(
   const health = healthIn(mounts, problem.cluster);
   if (health.length === 0) return mounts.every(isFullyCurrent) ? 'removed' : 'unknown';
   if (isControllerDown(health)) return 'unknown';
-  if (isAboutWebhook(problem)) return 'working';
+  if (isAboutWebhook(problem))
+    return health.some(({ isWebhookInDoubt }) => isWebhookInDoubt) ? 'unknown' : 'working';
   if (problem.code !== 'store-not-ready') return judgeController(health, link, mounts);
   return judgeStore(problem, mounts, isRetryOver(unprovenSince, at));
 }

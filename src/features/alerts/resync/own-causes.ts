@@ -23,9 +23,10 @@ export function findOwnCauses({ mounts, sync }: Pick<Chain, 'mounts' | 'sync'>):
     ]),
   );
   // A webhook, an overdue refresh or a broken watch keeps no ExternalSecret failing.
+  // Of several SecretStores, only the named one is certain. The resync knows the others by their earlier failure.
   const links = unresolvedLinks(sync)
     .filter(({ unprovenSince }) => unprovenSince === undefined)
-    .map(({ link }) => link)
+    .map(({ link: { problem } }) => ({ problem }))
     .filter(({ problem }) => problem.code === 'controller-down' || problem.code === 'store-not-ready');
   return {
     explainsSecret: (secret) =>

@@ -29,9 +29,13 @@ export function applyResync(state: SealState, number: number, resync: Resync): S
   });
 }
 
+export function hasNews(incident: SealIncident, resync: Resync): boolean {
+  return !isNothingToResync(resync) || saysNothingFailed(incident, resync);
+}
+
 /** That nothing needed a resync is only worth saying after an outage, and would mislead while others fail. */
-export function hasNews({ worst }: SealIncident, resync: Resync): boolean {
-  return !isNothingToResync(resync) || (worst === 'emergency' && resync.names.length === 0);
+export function saysNothingFailed({ worst }: SealIncident, resync: Resync): boolean {
+  return isNothingToResync(resync) && worst === 'emergency' && resync.names.length === 0;
 }
 
 /** What still fails after a resync has ended. */
@@ -45,12 +49,15 @@ export interface Leftovers {
 
 /**
  * Follows what the resync left failing, until it has recovered or has an alert of its own. If all of it recovers, the
- * thread gets a reply.
+ * thread gets a reply. An incident can outlast its resync by days, so later failures take back that nothing failed.
  */
 export function applyLeftovers(state: SealState, number: number, seen: Leftovers, at: string): SealState {
   return updateIncident(state, number, (incident) => {
     const { resync: before } = incident;
-    if (before?.endedAt === undefined || isFullyResynced(before)) return incident;
+    if (before?.endedAt === undefined) return incident;
+    if (saysNothingFailed(incident, before))
+      return { ...incident, resync: { ...before, names: seen.others.slice(0, resyncStorageLimits.names) } };
+    if (isFullyResynced(before)) return incident;
     const resync = withLeftovers(before, seen, at);
     if (!isFullyResynced(resync) || resync.total < before.total) return { ...incident, resync };
     const colour = isUnstable(incident) ? 'warning' : 'success';

@@ -25,7 +25,7 @@ import {
 } from '../../../workflows/health/seal-state.ts';
 import { IncidentStore } from '../incident-store.ts';
 import type { OwnCauses } from './own-causes.ts';
-import { applyLeftovers, applyResync, isFullyResynced, updateResync } from './progress.ts';
+import { applyLeftovers, applyResync, isFullyResynced, saysNothingFailed, updateResync } from './progress.ts';
 
 export interface ResyncOptions {
   readonly cluster: Pick<Cluster, 'health'>;
@@ -93,7 +93,8 @@ export class ResyncLoop {
   #noteLeftovers(state: SealState): void {
     const { cluster, clock } = this.#options;
     const open = findOpenIncident(state);
-    if (open?.resync?.endedAt === undefined || isFullyResynced(open.resync)) return;
+    if (open?.resync?.endedAt === undefined) return;
+    if (isFullyResynced(open.resync) && !saysNothingFailed(open, open.resync)) return;
     if (!this.#incidents.isLeader() || !isFullyVisible(cluster)) return;
     const { victims, others } = findFailing(this.#options, earliestEffectOf(open));
     const seen = {
@@ -399,15 +400,20 @@ export class ResyncRun {
   }
 }
 
-/** A victim has failed since `start`, and has no cause of its own. */
+/** A victim has failed since `start`, and has no cause of its own, such as a store that failed earlier. */
 function findFailing(
   { secretSync, ownCauses }: ResyncOptions,
   start: number,
 ): Record<'victims' | 'others', readonly SyncedSecret[]> {
   const { explainsSecret } = ownCauses();
+  const earlier = secretSync
+    .stores('any-mount')
+    .filter(({ ready }) => ready.status === 'False' && !isSince(start, ready.since));
+  const hasOwnCause = (secret: SyncedSecret): boolean =>
+    explainsSecret(secret) || earlier.some((store) => readsFromStore(secret, store));
   const { victims = [], others = [] } = Object.groupBy(
     secretSync.externalSecrets().filter(({ ready }) => ready.status === 'False'),
-    (each) => (isSince(start, each.ready.since) && !explainsSecret(each) ? 'victims' : 'others'),
+    (each) => (isSince(start, each.ready.since) && !hasOwnCause(each) ? 'victims' : 'others'),
   );
   return { victims, others };
 }

@@ -4,7 +4,7 @@
  */
 
 import type { Replica } from '../../../core/ports/vault.ts';
-import { concernsOnlyBot, describeFault, isAccessFault } from '../../../core/ports/vault-health.ts';
+import { describeFault, isAccessFault, isLockout } from '../../../core/ports/vault-health.ts';
 import { describeAge } from '../../../core/time.ts';
 import {
   addEntry,
@@ -76,6 +76,9 @@ interface Transition {
 export function updateSeals(before: SealState, observation: Observation, rules: SealRules): SealState {
   const observed = observeVault(before, observation);
   if (observed.replicas.length === 0) return before;
+  // A lockout is an emergency already, so an election would at once count as an outage for everyone.
+  if (isLockout(before.fault) && isElecting(observed, observation.at))
+    return { ...before, leaderlessSince: observed.leaderlessSince };
   const looping = observed.replicas.filter(
     (node) => rules.looping?.includes(node.name) && mayAwaitUnsealer(node),
   );
@@ -180,27 +183,27 @@ type Severity = SealIncident['severity'];
  */
 const electionMs = 10_000;
 
-function severityOf(
-  before: SealState,
-  { replicas, leaderlessSince, fault }: SealState,
-  at: number,
-): Severity | undefined {
+/** Whether Vault has only just lost its leader, and has the quorum to elect another. */
+function isElecting({ replicas, leaderlessSince }: SealState, at: number): boolean {
+  if (leaderlessSince === undefined) return false;
+  const unsealed = replicas.filter(({ state }) => state === 'standby').length;
+  return unsealed > replicas.length / 2 && at - Date.parse(leaderlessSince) < electionMs;
+}
+
+function severityOf(before: SealState, state: SealState, at: number): Severity | undefined {
+  const { replicas, leaderlessSince, fault } = state;
   if (fault !== undefined) return 'emergency';
-  const unsealed = replicas.filter(({ state }) => state === 'active' || state === 'standby').length;
   const allWork = replicas.every(isWorking);
   if (leaderlessSince === undefined) return allWork ? undefined : 'warning';
-  const open = findOpenIncident(before);
-  // Vault has no quorum, or is still without a leader after an outage.
-  if (unsealed <= replicas.length / 2 || open?.severity === 'emergency') return 'emergency';
-  if (at - Date.parse(leaderlessSince) >= electionMs) return 'emergency';
+  // After an outage, Vault stays down until it has a leader.
+  if (!isElecting(state, at) || findOpenIncident(before)?.severity === 'emergency') return 'emergency';
   // If all nodes are unsealed, ignore the first poll that finds no leader: it may have run in the middle of a leader
   // change. An open warning stays open, because a poll without a leader doesn't show a recovery.
   return allWork && isHealthy(before) ? undefined : 'warning';
 }
 
 function worstOf(before: Severity, { fault }: SealState, severity: Severity): Severity {
-  const servesNobody = severity === 'emergency' && !isAccessFault(fault) && !concernsOnlyBot(fault);
-  return servesNobody ? 'emergency' : before;
+  return severity === 'emergency' && !isLockout(fault) ? 'emergency' : before;
 }
 
 function isHealthy(state: SealState): boolean {

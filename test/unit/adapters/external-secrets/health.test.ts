@@ -199,3 +199,23 @@ test('a webhook that is scaled to zero is down if the API server still calls it'
   await health.testWebhook(0, async () => false);
   expect(problemsAt(0)).toEqual(['webhook-down']);
 });
+
+test.each([
+  ['fails', false, ['webhook-down'], true, 2],
+  ['is unclear', undefined, [], true, 2],
+  ['passes', true, [], false, 1],
+])(
+  'a pod that has seen no webhook Deployment, and whose dry run %s',
+  async (_, result, problems, isInDoubt, runs) => {
+    const { refreshed, problemsAt, health } = cluster();
+    refreshed('media/web', 0);
+    const dryRun = vi.fn(async () => result);
+    await health.testWebhook(0, dryRun);
+    await health.testWebhook(0, dryRun);
+    expect(problemsAt(0)).toEqual(problems);
+    expect(health.read()[0].isWebhookInDoubt).toBe(isInDoubt);
+    expect(dryRun).toHaveBeenCalledTimes(runs);
+    for (const { problem } of health.read()[0].outages)
+      expect(plainText(syncAdvice(problem))).toContain('finds no Deployment');
+  },
+);

@@ -32,6 +32,9 @@ const vaults = {
   },
   'refusing logins': { state: { fault: { cause: 'login-refused' } } },
   'refusing the bot’s token': { state: { fault: { cause: 'token-refused' } } },
+  'refusing the token that its resync needs': {
+    state: { fault: { cause: 'token-refused' }, incidents: [{ worst: 'emergency', resync: {} }] },
+  },
 };
 
 function chainWith(name) {
@@ -59,6 +62,7 @@ test.each([
   ['failing, but not reported yet', 'token', []],
   ['refusing logins', 'kubernetes', []],
   ['refusing logins', 'token', ['store']],
+  ['refusing the token that its resync needs', undefined, ['ExternalSecret']],
   ['refusing the bot’s token', 'kubernetes', ['store']],
 ])('with Vault %s and a broken store login of %s, the further alerts are %j', (vault, method, expected) => {
   const syncProblems = method === undefined ? [] : [storeProblem(method)];
@@ -162,4 +166,17 @@ test.each([
     { state: none },
   );
   expect(state.incidents.map(({ calmSince }) => calmSince !== undefined)).toEqual([isClear]);
+});
+
+test.each([
+  [true, false],
+  [false, true],
+])('with isWebhookInDoubt %s, the webhook’s all-clear is %s', (isWebhookInDoubt, isClear) => {
+  const decide = (before, seen) => decideSync({ ...before, seen, at }, { graceMs: 0 }, chainWith('healthy'));
+  const down = decide({ state: none }, syncCheck([{ code: 'webhook-down', deployment: web }]));
+  const seen = syncCheck([]);
+  seen[0].health[0].isWebhookInDoubt = isWebhookInDoubt;
+  expect(decide(down, seen).state.incidents.map(({ calmSince }) => calmSince !== undefined)).toEqual([
+    isClear,
+  ]);
 });

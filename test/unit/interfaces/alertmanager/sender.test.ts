@@ -113,6 +113,35 @@ test('a step that comes up during an outage notifies once more', async () => {
   expect(await pass(100)).toEqual([]);
 });
 
+test.each([undefined, 'unseal'])(
+  'an outage after a lockout notifies, also with the step %s',
+  async (step) => {
+    const { addPod, pass } = openWorld();
+    const lockout = { ...seal({ ...sealed, title: 'denied' }), step, scope: 'bot' };
+    const pod = addPod({ incidents: [lockout] });
+    expect(await pass(100)).toEqual(['start critical: denied']);
+    pod.incidents = [{ ...seal(sealed), step }];
+    expect(await pass(100)).toEqual(['start critical: sealed']);
+    pod.incidents = [lockout];
+    expect(await pass(100)).toEqual([]);
+  },
+);
+
+test.each([0, 3])(
+  'a notice is sent once and ends, although the list fails from second %i',
+  async (seconds) => {
+    const world = openWorld();
+    world.addPod().notices.add({}, { state: 'warning', title: 'not rotated' });
+    const before = await world.pass(seconds);
+    world.list = 'fails';
+    before.push(...(await world.pass(60)));
+    const [sent] = world.firing.values();
+    expect([...before, ...(await world.pass(60))]).toEqual(['start warning: not rotated']);
+    expect([...world.firing.values()][0]).toBe(sent);
+    expect(await world.pass(3600)).toEqual([expect.stringContaining('has expired')]);
+  },
+);
+
 test('a new leader has time to notice a problem that wasn’t saved, and then ends its alert', async () => {
   const world = openWorld();
   world.addPod({ incidents: [seal(sealed)] });

@@ -49,6 +49,14 @@ test('a store’s alert covers its failing ExternalSecrets, and isn’t cleared 
   expect(world.messages).toHaveLength(1);
 });
 
+test('Alertmanager can tell a lockout of the bot from an outage', async () => {
+  const scopes = () => world.reports().incidents.map(({ scope }) => scope);
+  world.fault = { cause: 'policy-denied', why: 'it was denied' };
+  await expect.poll(scopes).toEqual(['bot']);
+  world.fault = { cause: 'requests-failing', why: 'it failed' };
+  await expect.poll(scopes).toEqual([undefined]);
+});
+
 test('a store gets no alert if its ExternalSecrets already have one', async () => {
   world.cluster.failed = [failure];
   await expect.poll(alerts).toContain('media/web can’t be synced');

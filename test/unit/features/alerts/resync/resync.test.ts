@@ -121,6 +121,49 @@ describe('after an unseal', () => {
     expect(cluster.looked).toHaveLength(1);
   });
 
+  test('an alert about two SecretStores leaves the others to the resync', async () => {
+    await start();
+    const store = { kind: 'SecretStore', name: 'own' };
+    const secretIn = (namespace, ready) => externalSecret(`${namespace}/app`, ['app#key'], { store, ready });
+    const broken = ['a', 'b'].map((namespace) => ({ ...store, namespace, ready: failed(new Date(1_000)) }));
+    cluster.pointing = broken;
+    cluster.outages = broken.map(({ namespace }) => ({
+      problem: { code: 'store-not-ready', store: { ...store, namespace }, login: { method: 'token' } },
+      secrets: [{ namespace, name: 'app' }],
+    }));
+    cluster.revalidateStore = async ({ namespace }) => {
+      cluster.pointing = cluster.pointing.map((each) =>
+        each.namespace === namespace ? { ...each, ready: well } : each,
+      );
+    };
+    world.startReplica('first');
+    await saying('and 1 more are not Ready');
+    for (const name of replicas) world.vault.seal(name);
+    await expect.poll(() => says(world.messages[1])).toContain('Vault is sealed');
+    cluster.pointing = [...broken, { ...store, namespace: 'c', ready: failed() }];
+    cluster.add(...['a', 'b', 'c'].map((namespace) => secretIn(namespace, failed())));
+    unsealAll();
+    await expect
+      .poll(() => says(world.messages[1]))
+      .toMatch(/1 of 1 ExternalSecret recovered.*a\/app and b\/app were still/s);
+  });
+
+  test('the all-clear names what began to fail between the resync and the last unseal', async () => {
+    await start();
+    world.startReplica('first');
+    await sealAll([]);
+    cluster.pointing = [];
+    for (const name of replicas.slice(0, 2)) world.vault.unseal(name);
+    await expect.poll(() => thread(world.messages[0])).toContain('No ExternalSecrets needed a resync');
+    const denied = externalSecret('home/denied', ['home/denied#key'], { ready: failed() });
+    cluster.add(denied);
+    cluster.failed = [{ ...denied, group: 'denied', description: 'denied', bySeal: true, noSecret: false }];
+    world.vault.unseal('vault-2');
+    await saying('Vault has recovered');
+    await expect.poll(() => says(world.messages[0])).toContain('home/denied was still failing');
+    expect(says(world.messages[0])).not.toContain('needed a resync');
+  });
+
   test('an earlier failure that now reports the seal is retried, but not counted', async () => {
     await start();
     const old = externalSecret('home/old', ['home/old#key'], { ready: failed(new Date(1_000)) });

@@ -90,6 +90,22 @@ describe.each(['login-refused', 'token-refused', 'policy-denied', 'rate-limited'
   ])('the key holders are mentioned once more for %s', (_, polls) => {
     expect(mentions(after(polls))).toHaveLength(1);
   });
+
+  test.each<[string, Poll[]]>([
+    [
+      'a later seal',
+      [
+        [65, 'SAS', 'unknown'],
+        [70, 'SAS', lockedOut],
+        [120, 'EEE'],
+      ],
+    ],
+    ['its tenth second', [[70, 'SSS']]],
+  ])('an election leaves that mention for %s', (_, polls) => {
+    const electing = after([flaps[0], [60, 'SSS'], [62, 'SSS']]);
+    expect(electing).toMatchObject({ fault: { cause }, incidents: [{ worst: 'warning', entries: [] }] });
+    expect(mentions(after(polls, undefined, electing))).toHaveLength(1);
+  });
 });
 
 test('an outage doesn’t take its start from an earlier fault of the bot’s policy', () => {

@@ -15,6 +15,7 @@ import { type Dismissal, findDismissal } from '../../keys/metadata/dismissals.ts
 import { noEntries, type StoredEntries } from '../../keys/metadata/lists.ts';
 import { readRenewalLink } from '../../keys/metadata/values/renewal-links.ts';
 import { listMissingKeys } from '../../keys/selection/missing.ts';
+import { isExtractedAs } from '../../keys/selection/removed.ts';
 import { hasNamesake } from '../../keys/selection/sources.ts';
 import type { KeyWork } from '../../keys/state/open-work.ts';
 import { keyStatesOf } from '../../keys/state/read.ts';
@@ -110,7 +111,7 @@ export async function findWork(
     return {
       mount,
       unrecordedVersions,
-      removed: removed.get(each.path),
+      removed: removed.get(each.path)?.filter((key) => !isAlsoUnmet(key, each, unmet)),
       surroundings,
       dailyLimit,
       readAgain,
@@ -150,6 +151,20 @@ export async function findWork(
       },
     ),
   ].toSorted(byUrgency);
+}
+
+/** An ordinary key that a workload names already has that workload's item. */
+function isAlsoUnmet(
+  { key, protectsData }: RemovedKey,
+  { readers }: CatalogPath,
+  unmet: readonly UnmetReference[],
+): boolean {
+  return (
+    !protectsData &&
+    unmet.some((each) =>
+      each.readers.some((reader) => readers.includes(reader) && isExtractedAs(reader, key, each.keys)),
+    )
+  );
 }
 
 /** The `openBao` provider reads a deleted version as empty. The sync then succeeds, but leaves the Secret as it was. */

@@ -88,11 +88,12 @@ function dependentArguments(
     reopen,
     ownValue,
     rereads,
+    forgetAnswers,
     workload,
     variable,
   }: Readonly<Record<string, string | undefined>>,
 ): Readonly<Record<string, string>> {
-  if (command === 'secret policy' && rereads !== undefined) return {};
+  if (command === 'secret policy' && (rereads !== undefined || forgetAnswers === 'yes')) return {};
   if (command === 'secret policy' && (ownValue ?? workload ?? variable) !== undefined)
     return { ownValue: 'yes', workload: 'deployment/web', variable: 'word' };
   if (command === 'secret policy')

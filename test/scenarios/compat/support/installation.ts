@@ -146,6 +146,19 @@ export class Installation<Servers extends World = World> {
     return this.resultOf(text, () => this.send(text, user));
   }
 
+  /** Sends a slash command whose plan has a finding, and answers its question. */
+  async runAnyway(text: string, user = ada): Promise<CommandResult> {
+    const planId = (): string | undefined => {
+      const last = this.world.slack
+        .conversation(user, channel)
+        .findLast(({ blocks }) => JSON.stringify(blocks).includes(text.slice(1).split(' --')[0]));
+      return /--plan (\w+)/.exec(JSON.stringify(last?.blocks ?? []))?.[1];
+    };
+    await this.run(text, user);
+    await eventually(`the question of ${text}`, () => planId() !== undefined);
+    return this.run(`${text} --plan ${planId()}`, user);
+  }
+
   /** Waits for the command that an action starts. No other command may end meanwhile. */
   async resultOf(description: string, action: () => Promise<unknown>): Promise<CommandResult> {
     const before = await this.metrics();

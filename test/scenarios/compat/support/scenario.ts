@@ -95,7 +95,8 @@ export async function finishWork(installation: Installation): Promise<void> {
   });
   await mergeAndApply(installation, pullRequests.adoption);
   await mergeAndApply(installation, pullRequests.encrypted);
-  await runOrThrow(installation, '/secret rotate home/restic --kind hex', robin);
+  // A backup's password protects data, so this asks first.
+  await installation.runAnyway('/secret rotate home/restic --kind hex', robin);
   await installation.approveAndMerge(installation.world.gitHost.pulls().length);
   await eventually('the replaced file', () => hasJournal(installation, 'replace-file', 'closed'));
 }

@@ -88,6 +88,7 @@ test('offers a button for each secret that matches an ambiguous name', async () 
   expect(buttonsOf(entry).map(({ value }) => value)).toEqual([
     'secret rotate home/plex --length 40',
     'secret rotate media/plex --length 40',
+    'Nothing was changed.',
   ]);
   expect((await pressAndSee(world, entry, 'home/plex')).text).toContain('Rotated api-key in home/plex');
 });

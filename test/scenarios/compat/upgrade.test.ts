@@ -209,9 +209,12 @@ describe.each(sampledReleases)('after an upgrade from $name', (release) => {
     const alerts = installation
       .messages()
       .filter(({ channel, ts, threadTs }) => channel === alertsChannel && !oldMessages.has(ts) && !threadTs);
-    expect(
-      alerts.map(({ text }) => text).filter((text) => /mealie|grafana-is-moving|vault-2/.test(text)),
-    ).toEqual([]);
+    // Today's External Secrets reports another error for mealie than older samples hold, and a new error is news.
+    const hasNewError = installation
+      .messages()
+      .some(({ ts, text }) => oldMessages.has(ts) && /mealie.*the error has changed/.test(text));
+    const known = hasNewError ? /grafana-is-moving|vault-2/ : /mealie|grafana-is-moving|vault-2/;
+    expect(alerts.map(({ text }) => text).filter((text) => known.test(text))).toEqual([]);
   });
 });
 

@@ -69,6 +69,7 @@ test('without a cluster, asks for one unless only one cluster has the secret', a
   expect(buttonsOf(entry).map(({ text }) => text.text)).toEqual([
     'staging:media/ombi',
     'production:media/ombi',
+    'Cancel',
   ]);
   expect((await ask(world, '/secret remove media/jellyfin')).text).toContain(
     'exists in more than one cluster (staging, production)',

@@ -179,6 +179,7 @@ describe('a secret with its own value in each cluster', () => {
     expect(buttonsOf(answer.entry).map(({ text }) => text.text)).toEqual([
       'staging:media/jellyfin',
       'production:media/jellyfin',
+      'Cancel',
     ]);
   });
 });

@@ -65,7 +65,9 @@ function isRefused({ todo, step, answers }: Round): boolean {
     .filter((line) => line.includes('/'));
   const diagnoses = ({ text }: Message): boolean =>
     step?.startsWith('Diagnose') === true && causes.some((each) => text.includes(each));
-  return answers.some((answer) => isRefusal(answer) && !diagnoses(answer));
+  // The owner's own Cancel also says that nothing was changed.
+  const isCancelled = ({ text }: Message): boolean => text.startsWith('Cancelled');
+  return answers.some((answer) => isRefusal(answer) && !diagnoses(answer) && !isCancelled(answer));
 }
 
 /** No workload reads a key that was renamed under a dormant one, and a shared path's leak also depends on the neighbour, which the result must name. */

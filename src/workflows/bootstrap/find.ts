@@ -59,7 +59,7 @@ export interface FileSearch {
   readonly typed: string;
   readonly keys: readonly string[];
   /** The secrets from Vault that the word could mean, as the name of a workload. */
-  namesInVault(): readonly string[];
+  readonly namesInVault: () => readonly string[];
   /** Whether a change must ask while the files are unknown, because such a workload has a Secret that may be in one. */
   mustRuleOutFiles(): boolean;
 }
@@ -85,10 +85,19 @@ export async function findInstead(
     if (rivals.length === 0) return { secret, catalog, namesakes };
     throw ambiguous(typed, [secret.name, ...rivals], named.length > 0);
   }
+  throw notFound(context, catalog, search, error);
+}
+
+function notFound(
+  context: CatalogSource & Pick<RequestContext, 'secrets'>,
+  catalog: BootstrapCatalog,
+  search: FileSearch,
+  error: ChatelaineError,
+): Error {
   const outage = catalog.gaps.find(({ isLasting }) => !isLasting);
-  if (outage !== undefined && search.mustRuleOutFiles()) throw mayMeanFile(search, describeGap(outage));
+  if (outage !== undefined && search.mustRuleOutFiles()) return mayMeanFile(search, describeGap(outage));
   const gap = outage ?? unreadGap(context, catalog);
-  throw withGap(error, gap && describeGap(gap));
+  return withGap(error, gap && describeGap(gap));
 }
 
 /** The files that a workload of this name uses, and that have the typed keys. */

@@ -128,6 +128,14 @@ export function findRemains(catalog: Listed, leak: LeakedObject): Remains | unde
     const names = leak.role === undefined ? [] : filesFor(catalog, leak.role);
     return { names, isUnreplaced: names.length > 0, unread: unreadFiles(catalog) };
   }
+  return remainsOfValues(catalog, listing, leak);
+}
+
+function remainsOfValues(
+  catalog: Listed,
+  listing: NonNullable<Listed['listing']>,
+  leak: LeakedObject,
+): Remains {
   const own = listing.files.find(({ path }) => path === leak.file);
   // A file that is gone may have been moved.
   const holders = own ? [own] : listing.files.filter((each) => mayDefineTarget(each, leak));

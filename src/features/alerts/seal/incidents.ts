@@ -90,9 +90,18 @@ export function updateSeals(before: SealState, observation: Observation, rules: 
     const isQuiet = severity === undefined || isRoutine(state, observation.at, excused);
     return isQuiet ? state : startIncident(state, severity, observation, looping);
   }
+  return updateOpen({ open, before, state, at: observation.at, looping }, severity, observation, rules);
+}
+
+function updateOpen(
+  transition: Transition,
+  severity: Severity | undefined,
+  observation: Observation,
+  rules: SealRules,
+): SealState {
+  const { open, before, state } = transition;
   // An active node is no proof of a recovery. The evidence follows within seconds.
   if (observation.evidence === 'unknown' && isImprovement(open, severity)) return before;
-  const transition: Transition = { open, before, state, at: observation.at, looping };
   const next =
     severity === undefined
       ? updateRecovering(transition, rules)

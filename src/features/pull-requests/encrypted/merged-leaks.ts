@@ -71,19 +71,25 @@ export async function updateOpenLeaks(
   const open = leaks.filter((each) => exposes(each, subject));
   const own = open.filter((each) => isLeakOfFile(each, subject));
   const isUndo = encrypted?.undoes !== undefined;
-  const { before, file } = versions;
-  if (isWhole(before) && isWhole(file) && merged.ending === undefined) {
-    const changes = isUndo
-      ? [noteRestored(own, file)]
-      : [noteRepaired(own, before), noteReplaced(state, merged, before, file)];
-    for (const { isAbout, amend } of changes)
-      for (const leak of open.filter(isAbout)) await store.amend(leak, call, amend);
-  }
+  for (const { isAbout, amend } of changesOf(state, merged, versions, own))
+    for (const leak of open.filter(isAbout)) await store.amend(leak, call, amend);
   return {
     openLeak: own[0]?.target,
     hasOpenKeyLeak: open.length > own.length || undefined,
     restoresLeak: (isUndo && open.length > 0) || undefined,
   };
+}
+
+function changesOf(
+  state: ReplaceState,
+  merged: MergedFile,
+  { before, file }: Versions,
+  own: readonly LeakedObject[],
+): readonly LeakChange[] {
+  if (!isWhole(before) || !isWhole(file) || merged.ending !== undefined) return [];
+  return state.encrypted?.undoes === undefined
+    ? [noteRepaired(own, before), noteReplaced(state, merged, before, file)]
+    : [noteRestored(own, file)];
 }
 
 interface LeakChange {

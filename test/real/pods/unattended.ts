@@ -85,7 +85,12 @@ export function scriptedRotations(): void {
     };
     const todo = await until(readTodo, { what: 'the to-do list to name the key', deadlineMs: 120_000 });
     expect(todo.text).not.toContain('[Sync');
+    const earlier = new Set(chat.messages().map(({ entry }) => entry.ts));
     await chat.press(todo, `Show how to recover ${app.id}`);
+    await chat.message(
+      'the steps to recover',
+      ({ entry, text }) => !earlier.has(entry.ts) && text.includes('To copy SMTP_PASSWORD back'),
+    );
     const question = await chat.ask(`/secret sync ${app.id}`);
     expect(question.text).toContain('This leaves an app without a key that it had');
     await expectKeyKept(app);

@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
+import { plainText } from '../../src/core/cards/card.ts';
 import { renderShellCommand } from '../../src/core/cards/shell-command.ts';
+import { editCard } from '../../src/features/pull-requests/edit-cards.ts';
 import { applyByHandLines } from '../../src/features/pull-requests/encrypted/steps.ts';
 import { secretText, useOwnerShell } from './owner-shell.ts';
 import { makeAgeKey } from './servers/sops.ts';
 
-/* Runs the commands that apply a merged SOPS file, from a clone that doesn't have the merge. */
+/* Runs the commands that edit a SOPS file or apply a merged one, from a clone that doesn't have the merge. */
 
 const openShell = useOwnerShell();
 
@@ -50,6 +52,17 @@ test('nothing is applied after a later change, and the shell stays open', async 
   await merge('later');
   expect(await follow()).toContain('exit 1');
   expect(await applied()).toBe('');
+});
+
+test('an edit starts from the merged file, and is pushed', async () => {
+  const path = 'key.sops.yaml';
+  const { run } = await withMerge(path, 'secret');
+  const progress = { change: 'edit', target: 'default/app', properties: ['token'], notes: [] };
+  const card = editCard({ branch: 'edit', edit: { base: 'main', url: '' }, progress, object: { path } });
+  const commands = card.lines.map(plainText).filter((line) => /^(?:git|sops) /.test(line));
+  await run(['export EDITOR="sed -i s/fresh/fresh-edited/"', ...commands].join('\n'));
+  const pushed = `cd ~/other && git pull -q origin edit && sops decrypt --extract '["stringData"]["token"]' ${path}`;
+  expect(await run(pushed)).toBe('fresh-edited');
 });
 
 test('talhelper only runs once the clone has the merged file', async () => {

@@ -108,6 +108,8 @@ export function bootstrapSecrets(): void {
             isOwn(text) && text.includes('merged by') && !['working', 'waiting'].includes(state),
         );
       };
+      const piped = await bot.runScript(`secret set ${name} TOKEN --from-file -`, 'r7$$Qz\n');
+      expect(piped.stdout).toContain('dollar sign');
       expect(await enter('r7$$Qz')).toContain('dollar sign');
       expect(await enter(fresh)).toContain('added to the pull request');
       const result = await merge(1);

@@ -32,7 +32,7 @@ export interface Installation {
   /** Returns a user and a channel that no other test has. */
   newChat(): Chat;
   /** Runs the CLI in a bot pod, without a terminal. */
-  runScript(line: string): Promise<ScriptResult>;
+  runScript(line: string, input?: string): Promise<ScriptResult>;
   /** Calls a tool of the MCP server in a bot pod, as a coding agent. */
   callTool(name: string, args: object): Promise<ScriptResult['result']>;
   /** Kills the processes of all bot pods at once, with no chance to clean up. The kubelet restarts them. */
@@ -48,6 +48,7 @@ export interface Installation {
 
 interface ScriptResult {
   readonly code: number;
+  readonly stdout: string;
   readonly result: { readonly plan?: { readonly id: string; readonly findings?: readonly string[] } };
 }
 
@@ -129,7 +130,7 @@ export async function installBot(
       if (seat === undefined) throw new Error('the workspace has no unused channel');
       return openChat(slack, seat);
     },
-    runScript: (line) => runScript(cluster, line),
+    runScript: (line, input) => runScript(cluster, line, input),
     callTool: (name, args) => callTool(cluster, name, args),
     killBots: () => killBots(cluster),
     async reinstall() {
@@ -177,18 +178,14 @@ async function createTokens({ adminApi }: PodCluster): Promise<void> {
   if (status !== 201 && status !== 409) throw new Error(`creating the bot’s Secret: ${status}`);
 }
 
-async function runScript({ adminFile }: PodCluster, line: string): Promise<ScriptResult> {
-  const exec = `exec -n ${bot.namespace} deploy/chatelaine -- /nodejs/bin/node /app/chatelaine.js`;
+async function runScript({ adminFile }: PodCluster, line: string, input?: string): Promise<ScriptResult> {
+  const exec = `exec ${input === undefined ? '' : '-i'} -n ${bot.namespace} deploy/chatelaine -- /nodejs/bin/node /app/chatelaine.js`;
   const words = `${exec} ${line} --output json`.split(/ +/);
-  const {
-    code = 0,
-    stdout,
-    stderr,
-  } = await promisify(execFile)(await programPath('kubectl'), ['--kubeconfig', adminFile, ...words]).catch(
-    (error) => error,
-  );
+  const running = promisify(execFile)(await programPath('kubectl'), ['--kubeconfig', adminFile, ...words]);
+  running.child.stdin.end(input);
+  const { code = 0, stdout, stderr } = await running.catch((error) => error);
   if (!stdout) throw new Error(`${line} printed no result: ${stderr}`);
-  return { code, result: JSON.parse(stdout).result };
+  return { code, stdout, result: JSON.parse(stdout).result };
 }
 
 async function callTool(

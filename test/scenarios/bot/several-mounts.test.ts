@@ -29,7 +29,9 @@ test.each(shapes)('list, status and a leak cover both clusters with %s', async (
     before.map(({ version }) => ({ version: version + 1, synced: true, restarts: 1 })),
   );
   expect(leak.state).toBe('success');
-  expect(leak.text).toMatch(/✓ api-key in staging:media\/jellyfin\s+✓ api-key in production:media\/jellyfin/);
+  expect(leak.text.match(/(?<=✓ api-key in )\S+/g)).toEqual(
+    shape === 'shared-vault' ? ['media/jellyfin'] : ['staging:media/jellyfin', 'production:media/jellyfin'],
+  );
   const status = await ask(world, '/secret status media/jellyfin', { about: 'newest version' });
   expect(status.state).toBe('success');
 });

@@ -62,7 +62,7 @@ export async function findRemovedLeaks(
   };
 }
 
-/** The record of a leaked SOPS file stays by itself. */
+/** Removing a SOPS file doesn't close its leak. */
 export async function removedFileNotes(
   { records, call }: CommandContext,
   { progress, object }: ProposeState,

@@ -45,7 +45,7 @@ export function stepsAfterMerge(
 ): readonly PlanStep[] {
   const objectOf = objectNamer({ target }, viewer);
   const restarted = restartsAfterMerge(viewer, secrets);
-  // Vault's pods get a replaced value at their next start, whoever restarts them.
+  // Any restart gives Vault's pods the replaced value.
   const reading = secrets.filter(({ keys }) => keys !== undefined).flatMap((each) => usersOf(viewer, each));
   return [
     ...restarted.map(

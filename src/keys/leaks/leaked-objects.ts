@@ -224,7 +224,7 @@ export class LeakedObjects {
     }
   }
 
-  /** Changes the record, unless it has been closed or reported anew. `change` runs again after a conflict. */
+  /** Changes the record, unless it has been closed or reported again. `change` runs again after a conflict. */
   async amend(leak: LeakedObject, call: Call, change: (now: LeakedObject) => LeakedObject): Promise<void> {
     for (;;) {
       call.signal.throwIfAborted();

@@ -116,7 +116,7 @@ export function prefetchCatalog(source: CatalogSource): () => Promise<BootstrapC
   return async () => (usable !== undefined && recent.get(fleet) === usable ? usable.catalog : fresh);
 }
 
-/** Waits for a read from the Git host, which in the bot goes on after the wait has ended. */
+/** Waits for a read from the Git host. In the bot, the read continues after the wait times out. */
 function awaitGitHost<Found>(
   { actor, call }: CatalogSource,
   waitMs: number,

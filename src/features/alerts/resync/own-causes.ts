@@ -23,7 +23,7 @@ export function findOwnCauses({ mounts, sync }: Pick<Chain, 'mounts' | 'sync'>):
     ]),
   );
   // A webhook, an overdue refresh or a broken watch keeps no ExternalSecret failing.
-  // Of several SecretStores, only the named one is certain. The resync knows the others by their earlier failure.
+  // Only the named SecretStore is certain. The resync identifies other stores from their earlier failure.
   const links = unresolvedLinks(sync)
     .filter(({ unprovenSince }) => unprovenSince === undefined)
     .map(({ link: { problem } }) => ({ problem }))

@@ -60,7 +60,7 @@ export async function findDeployTarget(
     : { ...target, ...databaseUnit(deployments, target.unit, change) };
 }
 
-/** Every Kustomization applies a new commit by itself, but an Application may wait for a person. */
+/** Every Kustomization applies a new commit automatically, but an Application may need a manual sync. */
 function databaseUnit(
   deployments: Deployments,
   own: UnitName,

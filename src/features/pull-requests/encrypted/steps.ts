@@ -33,12 +33,12 @@ export function isAppliedByHand(cause: HandoverCause | undefined): boolean {
   return cause === 'unconfirmed' || cause === 'skipped' || cause === 'kept';
 }
 
-/** What a person has to check if a deployer applies the file, and the bot can't tell with what result. */
+/** Manual checks for a file that a deployer applies, but whose result the bot can't verify. */
 export const checksLeft: Readonly<Partial<Record<HandoverCause, string>>> = {
   untraced:
     'Check that the Secret has the new value. A generator or plugin, such as KSOPS, usually applies it.',
   generated:
-    'Check that its workloads have new pods. They restart by themselves if the Secret’s name ends in a hash. Otherwise restart them.',
+    'Check that its workloads have new pods. They restart automatically if the Secret’s name ends in a hash. Otherwise restart them.',
   patched: 'Check that the Secret has the new value. If it doesn’t, change or remove that setting.',
 };
 

@@ -255,7 +255,7 @@ function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
 function describePastImpact(incident: SealIncident): string {
   if (incident.worst === 'emergency') return 'Vault was temporarily unavailable';
   return hadEmergency(incident)
-    ? 'Vault stayed up, but refused Chatelaine for a while'
+    ? 'Vault stayed up, but temporarily refused Chatelaine’s requests'
     : 'Vault kept serving secrets, apart from a possible brief pause to elect a leader';
 }
 
